@@ -26,13 +26,21 @@
 //   - Refusals come early. Check returns the errors that Replace would return.
 //   - Short calls. Replace returns when the request is accepted, not when the host is
 //     installed. Each call returns soon after its context is done.
+//   - Down first. Never report Succeeded, or OldHostDown, while the old system runs.
+//   - No installation without an end. One that hangs is Failed after a limit of the provider.
+//     A higher fence takes over a host whose installation was given up, so that a bad image
+//     does not block its own repair.
 //
 // # Errors
 //
 // The controller repeats a call that returned an error, with backoff, until the time limit
 // of the operation has passed. An error that is made with Permanent fails the operation at
-// once. Users read the texts of errors in the status of the operation: say what is wrong and
-// what to do about it, and never include user data.
+// once. An error leaves open whether the request was accepted, unless it is made with Refused.
+// A panic counts as an error.
+//
+// Users read errors and messages in the status of the operation: say what is wrong and what to
+// do about it. The controller removes the values of Secrets and the lines of the user data from
+// them, but cannot recognize every encoding: do not include user data.
 package provider
 
 import (
@@ -108,6 +116,10 @@ type Progress struct {
 	// Message is one sentence for users, also while the installation is running. For
 	// Failed, it says why.
 	Message string
+	// OldHostDown reports that the old system does not run any more. The controller then tells
+	// the cluster, which would otherwise send requests to the host for a minute or more.
+	// Succeeded implies it.
+	OldHostDown bool
 }
 
 // State is the state of an installation.
@@ -133,3 +145,17 @@ func IsPermanent(err error) bool {
 type permanentError struct{ error }
 
 func (e permanentError) Unwrap() error { return e.error }
+
+// Refused returns err as a refusal: no call with this key has been accepted, and none will be
+// unless it is repeated. The controller tries again, and knows that the host is untouched.
+func Refused(err error) error { return refusedError{err} }
+
+// IsRefused reports whether err is, or wraps, an error that was made with Refused.
+func IsRefused(err error) bool {
+	_, ok := errors.AsType[refusedError](err)
+	return ok
+}
+
+type refusedError struct{ error }
+
+func (e refusedError) Unwrap() error { return e.error }
