@@ -109,6 +109,43 @@ type MachineStatus struct {
 	// declare a new format in spec.host instead.
 	// +optional
 	ObservedProvisioningFormat ProvisioningFormat `json:"observedProvisioningFormat,omitempty"`
+
+	// History says what hostformat has installed on the host. It is a copy for people: no
+	// decision depends on it.
+	// +optional
+	History *MachineHistory `json:"history,omitempty"`
+}
+
+// MachineHistory is the past of a host.
+type MachineHistory struct {
+	// Replacements are the last operations that have called the provider, newest first.
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	// +optional
+	Replacements []HostReplacement `json:"replacements,omitempty"`
+}
+
+// HostReplacement is an operation that has called the provider for a host.
+type HostReplacement struct {
+	// Operation is the name of the MachineOperation, which may have been deleted since.
+	Operation string `json:"operation"`
+
+	// Image is the image of the operation. It is empty if the host kept its image.
+	// +optional
+	Image string `json:"image,omitempty"`
+
+	// ProvisioningFormat is the format of the image. The first release did not record the pair.
+	// +optional
+	ProvisioningFormat ProvisioningFormat `json:"provisioningFormat,omitempty"`
+
+	// CalledAt is when the provider was called. For replacements by earlier releases, it is when
+	// the operation was created.
+	// +optional
+	CalledAt *metav1.Time `json:"calledAt,omitempty"`
+
+	// Back reports whether the host came back.
+	// +optional
+	Back bool `json:"back,omitempty"`
 }
 
 // MachineList is a list of Machines.

@@ -153,6 +153,49 @@ spec:
           status:
             description: MachineStatus is the observed state of a host.
             properties:
+              history:
+                description: |-
+                  History says what hostformat has installed on the host. It is a copy for people: no
+                  decision depends on it.
+                properties:
+                  replacements:
+                    description: Replacements are the last operations that have called
+                      the provider, newest first.
+                    items:
+                      description: HostReplacement is an operation that has called
+                        the provider for a host.
+                      properties:
+                        back:
+                          description: Back reports whether the host came back.
+                          type: boolean
+                        calledAt:
+                          description: |-
+                            CalledAt is when the provider was called. For replacements by earlier releases, it is when
+                            the operation was created.
+                          format: date-time
+                          type: string
+                        image:
+                          description: Image is the image of the operation. It is
+                            empty if the host kept its image.
+                          type: string
+                        operation:
+                          description: Operation is the name of the MachineOperation,
+                            which may have been deleted since.
+                          type: string
+                        provisioningFormat:
+                          description: ProvisioningFormat is the format of the image.
+                            The first release did not record the pair.
+                          enum:
+                          - CloudInit
+                          - Ignition
+                          type: string
+                      required:
+                      - operation
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               observedProvisioningFormat:
                 description: |-
                   ObservedProvisioningFormat is the format that the host was installed
