@@ -60,6 +60,8 @@ type Config struct {
 	Clock clock.PassiveClock
 	// RequireNodes refuses to replace the host of a Machine without a Node.
 	RequireNodes bool
+	// RequireFormat refuses to install with a format that is a guess.
+	RequireFormat bool
 }
 
 // Enabled returns the controllers that words enable, in the syntax of

@@ -168,6 +168,18 @@ func templateOf(version *v1alpha3.MachineConfigurationVersion) v1alpha3.HostTemp
 	return *version.Spec.Template.Host
 }
 
+// GuessFault reports that the format of a pair is a guess, which requireFormat forbids. An
+// observation says nothing about another image.
+func GuessFault(r Result) Fault {
+	switch {
+	case r.FormatSource == FromMachine, r.FormatSource == FromTemplate, r.FormatSource == FromObservation && r.Image == "":
+		return Fault{}
+	case r.Image == "":
+		return Faultf(FormatNotDeclared, "Machine spec.host.provisioningFormat: must be declared because requireFormat is on and no agent has reported a format; set it to %s or %s, whichever the host boots with", v1alpha3.CloudInit, v1alpha3.Ignition)
+	}
+	return Faultf(FormatNotDeclared, "provisioningFormat: must be declared next to image %q because requireFormat is on; set it to %s or %s, whichever the image boots with", Excerpt(r.Image), v1alpha3.CloudInit, v1alpha3.Ignition)
+}
+
 // DeliveryFault reports that the controller cannot install a pair that was resolved.
 func DeliveryFault(pair Pair) Fault {
 	if pair.Format == v1alpha3.Ignition {
