@@ -15,7 +15,7 @@ import (
 )
 
 func newExplain(p *plugin) *cobra.Command {
-	var selector string
+	var selector selector
 	cmd := &cobra.Command{
 		Use:   "explain [MACHINE ... | -l SELECTOR]",
 		Short: "Show what Machines would be replaced with, and why",
@@ -27,7 +27,7 @@ replace --dry-run.
 
 Exit status: 0 if all of them can be resolved, 1 if not, 2 if it is not known.`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 && selector != "" {
+			if len(args) > 0 && selector.String() != "" {
 				return errEither
 			}
 			return nil
@@ -39,7 +39,7 @@ Exit status: 0 if all of them can be resolved, 1 if not, 2 if it is not known.`,
 				return err
 			}
 			e := &explanation{versions.NewResolver(c), [][]string{{"MACHINE", "IMAGE", "FORMAT", "WHY"}}, nil}
-			if err := eachMachine(cmd.Context(), c, selector, args, e.add); err != nil {
+			if err := eachMachine(cmd.Context(), c, selector.String(), args, e.add); err != nil {
 				return err
 			}
 			if err := printTable(p.Out, e.rows); err != nil {
@@ -48,7 +48,7 @@ Exit status: 0 if all of them can be resolved, 1 if not, 2 if it is not known.`,
 			return e.result
 		},
 	}
-	cmd.Flags().StringVarP(&selector, "selector", "l", "", "show the Machines with these labels")
+	cmd.Flags().VarP(&selector, "selector", "l", "show the Machines with these labels")
 	return cmd
 }
 

@@ -51,6 +51,7 @@ Exit status: 0 without findings, 1 with findings, 2 if not all files could be re
 		},
 	}
 	files.AddFlags(cmd.Flags())
+	single(cmd.Flags(), "kustomize")
 	cmd.MarkFlagsOneRequired("filename", "kustomize")
 	return cmd
 }

@@ -25,12 +25,13 @@ var errEither = errors.New("name a Machine, or select Machines with -l")
 
 type replaceOptions struct {
 	*plugin
-	selector, maxConcurrent, onFailure string
-	maxFailures                        int32
-	parameters                         map[string]string
-	reinstall, dryRun, yes, wait       bool
-	timeout                            time.Duration
-	print                              *genericclioptions.PrintFlags
+	selector                     selector
+	maxConcurrent, onFailure     string
+	maxFailures                  int32
+	parameters                   map[string]string
+	reinstall, dryRun, yes, wait bool
+	timeout                      time.Duration
+	print                        *genericclioptions.PrintFlags
 	// out takes the text for people. With -o, standard output has only the operation.
 	out io.Writer
 }
@@ -60,7 +61,7 @@ known.`,
 		RunE:              func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args) },
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&o.selector, "selector", "l", "", "replace the hosts of all Machines with these labels")
+	flags.VarP(&o.selector, "selector", "l", "replace the hosts of all Machines with these labels; if repeated, all must match")
 	flags.StringVar(&o.maxConcurrent, "max-concurrent", "", "`number` or percentage of hosts that may be replaced at the same time, once the first one is back (default 1)")
 	flags.StringVar(&o.onFailure, "on-failure", "", "Stop or Continue after a host has failed (default Stop)")
 	flags.Int32Var(&o.maxFailures, "max-failures", 0, "continue after a host has failed, until this `number` of them have")
@@ -71,6 +72,7 @@ known.`,
 	flags.BoolVar(&o.wait, "wait", true, "follow the operation until it has ended")
 	flags.DurationVar(&o.timeout, "timeout", 0, "how long to wait, such as 2h; the operation goes on afterwards (default without a limit)")
 	o.print.AddFlags(cmd)
+	single(flags, "max-concurrent", "on-failure", "max-failures", "dry-run")
 	cmd.MarkFlagsMutuallyExclusive("on-failure", "max-failures")
 	_ = cmd.RegisterFlagCompletionFunc("on-failure", cobra.FixedCompletions([]string{string(v1alpha3.StopOnFailure), string(v1alpha3.ContinueOnFailure)}, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
@@ -134,12 +136,12 @@ var (
 // of its values.
 func (o *replaceOptions) operation(machines []string) (*v1alpha3.MachineOperation, error) {
 	op := &v1alpha3.MachineOperation{Spec: v1alpha3.MachineOperationSpec{OperationKind: v1alpha3.HostReplace, Suspend: true, Parameters: o.parameters}}
-	subject := o.selector
+	subject := o.selector.String()
 	switch {
-	case (len(machines) == 1) == (o.selector != ""):
+	case len(machines) > 1, (len(machines) == 1) == (subject != ""):
 		return nil, errEither
-	case o.selector != "":
-		selector, err := metav1.ParseToLabelSelector(o.selector)
+	case subject != "":
+		selector, err := o.selector.forOperation()
 		if err != nil {
 			return nil, fmt.Errorf("-l: %w", err)
 		}
