@@ -122,6 +122,7 @@ func (o *options) newControllers() (*rest.Config, *controllers.Set, error) {
 		CallsPerProvider:        o.callsPerProvider,
 		ClaimNamespace:          o.claimNamespace,
 		RequireNodes:            o.requireNodes,
+		RequireFormat:           o.requireFormat,
 	}
 	if slices.Contains(o.enabled, replace.ControllerName) {
 		config.Providers = map[string]provider.Provider{}

@@ -55,7 +55,7 @@ func (o *options) newManager(log logr.Logger) (ctrl.Manager, error) {
 
 	errs := []error{mgr.AddHealthzCheck("ping", healthz.Ping)}
 	if o.webhook {
-		admission.Register(mgr.GetWebhookServer(), o.enforcement == enforceWarn)
+		admission.Rules{RequireFormat: o.requireFormat}.Register(mgr.GetWebhookServer(), o.enforcement == enforceWarn)
 		errs = append(errs, mgr.Add(certificate), mgr.AddReadyzCheck("webhook", mgr.GetWebhookServer().StartedChecker()))
 	} else { // next to the webhook, controllers that cannot work must not make it unavailable
 		errs = append(errs, mgr.AddReadyzCheck("controllers", set.Ready))
@@ -66,10 +66,11 @@ func (o *options) newManager(log logr.Logger) (ctrl.Manager, error) {
 	return mgr, errors.Join(errs...)
 }
 
-var certificateExpiry = prometheus.NewGauge(prometheus.GaugeOpts{
+// certificateExpiry is a vector, so that a process without a certificate exports no value.
+var certificateExpiry = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 	Name: "hostformat_certificate_expiration_timestamp_seconds",
 	Help: "Time at which the serving certificate expires, in seconds since 1970.",
-})
+}, nil)
 
 func init() { metrics.Registry.MustRegister(certificateExpiry) }
 
@@ -79,6 +80,8 @@ func (o *options) certificate() (*certwatcher.CertWatcher, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--cert-dir: %w", err)
 	}
-	watcher.RegisterCallback(func(pair tls.Certificate) { certificateExpiry.Set(float64(pair.Leaf.NotAfter.Unix())) })
+	watcher.RegisterCallback(func(pair tls.Certificate) {
+		certificateExpiry.WithLabelValues().Set(float64(pair.Leaf.NotAfter.Unix()))
+	})
 	return watcher, nil
 }

@@ -23,6 +23,7 @@ const (
 type options struct {
 	webhook                       bool
 	enforcement                   string
+	requireFormat                 bool
 	host, certDir, clientCA       string
 	port                          int
 	healthAddress, metricsAddress string
@@ -93,7 +94,8 @@ func (o *options) flags() *pflag.FlagSet {
 	flags.SortFlags = false
 	flags.BoolVar(&o.webhook, "webhook", true, "serve the admission webhook")
 	flags.StringVar(&o.enforcement, "enforcement", enforceDeny, "what happens to a request that breaks a rule: deny, or warn, which still denies changes of what must never change")
-	flags.StringSliceVar(&o.controllers, "controllers", nil, "controllers to run: * enables all that are on by default, foo enables the controller foo, -foo disables it; empty runs none")
+	flags.BoolVar(&o.requireFormat, "require-format", false, "never guess a format: deny every image without one, and replace no host whose format is unknown; the webhook also needs the matchConditions of manifests/require-format")
+	flags.StringSliceVar(&o.controllers, "controllers", nil, "controllers to run: * enables all, foo enables the controller foo, -foo disables it; empty runs none")
 	flags.StringVar(&o.certDir, "cert-dir", "/etc/hostformat/tls", "`directory` that contains tls.crt and tls.key")
 	flags.StringVar(&o.clientCA, "client-ca", "", "`file` with a CA certificate: clients of the webhook must present a certificate signed by this CA; empty accepts all clients; read once, at startup")
 	flags.StringVar(&o.host, "host", "", "`address` on which the webhook is served; empty for all addresses")

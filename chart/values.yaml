@@ -13,6 +13,8 @@ nodeSelector: {kubernetes.io/os: linux}
 tolerations: []
 # More rules about the nodes of the pods, as in a pod.
 affinity: {}
+# Never guess a format: deny every image without one, and replace no host whose format is unknown.
+requireFormat: false
 
 webhook:
   # The number of pods, at least 2: with only one, requests would fail while its node is drained.

@@ -63,6 +63,9 @@ var edits = map[string][]edit{
             {{- if ne .Values.webhook.enforcement "deny" }}
             - --enforcement={{ .Values.webhook.enforcement }}
             {{- end }}
+            {{- if .Values.requireFormat }}
+            - --require-format
+            {{- end }}
             {{- range .Values.webhook.args }}
             - {{ quote . }}
             {{- end }}
@@ -80,6 +83,15 @@ webhooks:
       caBundle: {{ b64enc . }}
       {{- end }}
 `},
+		requireFormat(`                (object.?status.?observedProvisioningFormat.orValue('') == 'Ignition' &&
+                  object.?spec.?host.?image.orValue('') != ''))))
+`, `                object.?spec.?host.?image.orValue('') != '')))
+`),
+		requireFormat(`            !(object.?spec.?template.?host.?provisioningFormat.orValue('') in ['', 'CloudInit', 'Ignition']))
+`, `            (!(object.?spec.?template.?host.?provisioningFormat.orValue('') in ['CloudInit', 'Ignition']) &&
+              (object.?spec.?template.?host.?provisioningFormat.orValue('') != '' ||
+                object.?spec.?template.?host.?image.orValue('') != '')))
+`),
 	},
 	"crds/roles.yaml": {keep},
 	"metal3/images.yaml": {
@@ -93,6 +105,9 @@ webhooks:
             {{- range .Values.controller.providers }}
             - --providers={{ . }}
             {{- end }}
+            {{- if .Values.requireFormat }}
+            - --require-format
+            {{- end }}
             {{- range .Values.controller.args }}
             - {{ quote . }}
             {{- end }}
@@ -100,6 +115,12 @@ webhooks:
 		{"configMap: {name: hostformat-user-data}\n", `configMap: {name: {{ include "hostformat.userDataName" . }}}` + "\n"},
 	}),
 	"standalone/user-data-namespace.yaml": {keep},
+}
+
+// requireFormat replaces lines of a condition, as manifests/require-format does.
+func requireFormat(without, with string) edit {
+	const indent = "            "
+	return edit{without, indent + "{{- if .Values.requireFormat }}\n" + with + indent + "{{- else }}\n" + without + indent + "{{- end }}\n"}
 }
 
 var monitoringLabels = edit{"\n  labels: {", "\n  labels: { {{- range $name, $value := .Values.monitoring.labels }}{{ $name }}: {{ quote $value }}, {{ end }}"}

@@ -31,8 +31,13 @@ type hook struct {
 	conditions cel.ConditionEvaluator
 }
 
-var hooks = sync.OnceValues(func() (hooks []hook, err error) {
-	text, err := os.ReadFile("../../manifests/base/webhook.yaml")
+var (
+	baseHooks          = sync.OnceValues(func() ([]hook, error) { return readHooks("base/webhook.yaml") })
+	requireFormatHooks = sync.OnceValues(func() ([]hook, error) { return readHooks("require-format/conditions.yaml") })
+)
+
+func readHooks(manifest string) (hooks []hook, err error) {
+	text, err := os.ReadFile("../../manifests/" + manifest)
 	if err != nil {
 		return nil, err
 	}
@@ -56,17 +61,24 @@ var hooks = sync.OnceValues(func() (hooks []hook, err error) {
 		}
 	}
 	return hooks, nil
-})
+}
 
 // sent reports whether the API server would send a review to a path.
-func sent(t testing.TB, path string, r *admissionv1.AdmissionRequest) bool {
+func (r Rules) sent(t testing.TB, path string, review *admissionv1.AdmissionRequest) bool {
 	t.Helper()
-	all, err := hooks()
+	all, err := baseHooks()
 	require.NoError(t, err)
-	resource := strings.TrimSuffix(r.Resource.Resource+"/"+r.SubResource, "/")
+	patches, err := requireFormatHooks()
+	require.NoError(t, err)
+	resource := strings.TrimSuffix(review.Resource.Resource+"/"+review.SubResource, "/")
 	return slices.ContainsFunc(all, func(h hook) bool {
+		for _, patch := range patches {
+			if r.RequireFormat && patch.Name == h.Name {
+				h.conditions = patch.conditions
+			}
+		}
 		return *h.ClientConfig.Service.Path == path && slices.Contains(h.Rules[0].Resources, resource) &&
-			slices.Contains(h.Rules[0].Operations, admissionregistrationv1.OperationType(r.Operation)) && h.selects(t, r)
+			slices.Contains(h.Rules[0].Operations, admissionregistrationv1.OperationType(review.Operation)) && h.selects(t, review)
 	})
 }
 
@@ -124,8 +136,10 @@ func TestFrequentRequestsAreNotSent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := request(t, test.resource, test.was, test.now)
-			require.False(t, sent(t, MutatePath, r))
-			require.False(t, sent(t, ValidatePath, r))
+			require.False(t, Rules{}.sent(t, MutatePath, r))
+			require.False(t, Rules{}.sent(t, ValidatePath, r))
+			lacksFormat := name == "an image" || name == "a version"
+			require.Equal(t, lacksFormat, Rules{RequireFormat: true}.sent(t, ValidatePath, r))
 		})
 	}
 }
@@ -143,7 +157,7 @@ func TestConditionsOnOtherTypes(t *testing.T) {
 	} {
 		for _, text := range texts {
 			for _, value := range []string{"null", "7", "text", "[7]", "{a: b}"} {
-				require.False(t, sent(t, MutatePath, request(t, resource, "{}", strings.Replace(text, "VALUE", value, 1))), "%s %s %s", resource, text, value)
+				require.False(t, Rules{}.sent(t, MutatePath, request(t, resource, "{}", strings.Replace(text, "VALUE", value, 1))), "%s %s %s", resource, text, value)
 			}
 		}
 	}
@@ -158,6 +172,6 @@ func TestConditionsOfLargeStatus(t *testing.T) {
 	}
 	status := "status: {phase: Complete, targets: [" + strings.Join(targets, ", ") + "]}"
 	r := request(t, "machineoperations/status", status, status)
-	require.False(t, sent(t, MutatePath, r))
-	require.False(t, sent(t, ValidatePath, r))
+	require.False(t, Rules{}.sent(t, MutatePath, r))
+	require.False(t, Rules{}.sent(t, ValidatePath, r))
 }

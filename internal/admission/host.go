@@ -1,6 +1,9 @@
 package admission
 
 import (
+	"fmt"
+	"regexp"
+
 	"gomodules.xyz/jsonpatch/v2"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
@@ -19,8 +22,8 @@ type pair struct {
 // around it has not changed.
 func (p pair) trimmed() pair { return pair{resolve.TrimImage(p.Image), p.Format} }
 
-// validatePair applies the two rules about values, as far as the values are new.
-func validatePair(was, now pair, path *field.Path) field.ErrorList {
+// validatePair applies the rules about values, as far as the values are new.
+func (r Rules) validatePair(was, now pair, path *field.Path) field.ErrorList {
 	was, now = was.trimmed(), now.trimmed()
 	var errs field.ErrorList
 	newImage := now.Image != "" && now.Image != was.Image
@@ -29,8 +32,22 @@ func validatePair(was, now pair, path *field.Path) field.ErrorList {
 	}
 	if newImage {
 		errs = append(errs, imageValue(now.Image, path.Child("image"))...)
+		errs = append(errs, quotedImage(now.Image, path.Child("image"))...)
+	}
+	if r.RequireFormat {
+		errs = append(errs, undeclared(was, now, "requireFormat is on", path).WithOrigin("requireFormat")...)
 	}
 	return errs
+}
+
+// undeclared says that a change leads to an image without a format, and why it must not.
+func undeclared(was, now pair, because string, path *field.Path) field.ErrorList {
+	if now.Image == "" || now.Format != "" || now == was {
+		return nil
+	}
+	return field.ErrorList{field.Required(path.Child("provisioningFormat"), fmt.Sprintf(
+		"must be declared because %s and %s selects %q; set it to %s or %s, whichever that image boots with",
+		because, path.Child("image"), resolve.Excerpt(now.Image), v1alpha3.CloudInit, v1alpha3.Ignition))}
 }
 
 // formatValue: a format must be CloudInit or Ignition, in exactly this spelling. The
@@ -57,6 +74,18 @@ func imageValue(image string, path *field.Path) field.ErrorList {
 		err.Type = field.ErrorTypeTooLong
 	}
 	return field.ErrorList{err.WithOrigin("imageValue")}
+}
+
+var outerQuote = regexp.MustCompile(`^[\p{Pi}\p{Pf}]|[\p{Pi}\p{Pf}]$`)
+
+// quotedImage warns of the quotes that word processors and chats put in place of plain ones.
+// It cannot deny them: an image is opaque.
+func quotedImage(image string, path *field.Path) field.ErrorList {
+	if !outerQuote.MatchString(image) {
+		return nil
+	}
+	return field.ErrorList{field.Invalid(path, image, fmt.Sprintf(
+		"the typographic quotes in %q count as part of the image; remove them unless they belong to its name", resolve.Excerpt(image))).WithOrigin(advice)}
 }
 
 // trimImage removes the whitespace around a new image, or the field if there is nothing

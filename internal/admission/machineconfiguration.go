@@ -18,6 +18,6 @@ func trimConfiguration(was, now *configuration) []jsonpatch.Operation {
 	return trimImage(was.Spec.Template.Host.Image, now.Spec.Template.Host.Image, "/spec/template/host/image")
 }
 
-func validateConfiguration(was, now *configuration) field.ErrorList {
-	return validatePair(was.Spec.Template.Host, now.Spec.Template.Host, field.NewPath("spec", "template", "host"))
+func (r Rules) validateConfiguration(was, now *configuration) field.ErrorList {
+	return r.validatePair(was.Spec.Template.Host, now.Spec.Template.Host, field.NewPath("spec", "template", "host"))
 }

@@ -32,8 +32,8 @@ func trimVersion(was, now *version) []jsonpatch.Operation {
 	return trimImage(was.pair().Image, now.pair().Image, "/spec/template/host/image")
 }
 
-func validateVersion(was, now *version) field.ErrorList {
-	return append(validatePair(was.pair(), now.pair(), field.NewPath("spec", "template", "host")), deployedVersion(was, now)...)
+func (r Rules) validateVersion(was, now *version) field.ErrorList {
+	return append(r.validatePair(was.pair(), now.pair(), field.NewPath("spec", "template", "host")), deployedVersion(was, now)...)
 }
 
 // deployedVersion: the spec of a deployed version must not change. Neither may the labels by which

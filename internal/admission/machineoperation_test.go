@@ -34,6 +34,10 @@ func TestOperations(t *testing.T) {
 		"all of them":    {was: one, now: "{}", denied: []string{"spec.operationKind" + change, "spec.machineRef" + change}},
 		"typed client": {was: "spec: {operationKind: HostReplace, machineSelector: {matchExpressions: [{key: a, operator: Exists, values: []}]}}",
 			now: "spec: {operationKind: HostReplace, machineRef: '', machineSelector: {matchLabels: {}, matchExpressions: [{key: a, operator: Exists}]}}"},
+		"typed client, back": {was: "spec: {operationKind: HostReplace, machineSelector: {matchExpressions: [{key: a, operator: Exists}]}}",
+			now: "spec: {operationKind: HostReplace, machineSelector: {matchExpressions: [{key: a, operator: Exists, values: []}]}}"},
+		"values removed": {was: "spec: {operationKind: HostReplace, machineSelector: {matchExpressions: [{key: a, operator: NotIn, values: [b]}]}}",
+			now: "spec: {operationKind: HostReplace, machineSelector: {matchExpressions: [{key: a, operator: NotIn}]}}", denied: []string{"spec.machineSelector" + change}},
 		"stored whole fleet": {was: "spec: {operationKind: HostReplace, machineSelector: {}}", now: "{metadata: {name: a, labels: {a: b}}, spec: {operationKind: HostReplace, machineSelector: {}}}"},
 	})
 }

@@ -87,20 +87,25 @@ func encoded(t testing.TB, object map[string]any) runtime.RawExtension {
 }
 
 // post sends a review through the HTTP handler. The API server must be sure to send each
-// review that is denied or patched.
+// review that is denied, patched or warned of.
 func post(t testing.TB, path string, r *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 	t.Helper()
-	response := postTo(t, path, false, r)
-	if !response.Allowed || response.Patch != nil {
-		require.True(t, sent(t, path, r), "no condition selects this request\nwas %s\nnow %s\n%+v", r.OldObject.Raw, r.Object.Raw, response)
+	return Rules{}.post(t, path, r)
+}
+
+func (r Rules) post(t testing.TB, path string, review *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
+	t.Helper()
+	response := postTo(t, path, validator{rules: r}, review)
+	if !response.Allowed || response.Patch != nil || len(response.Warnings) > 0 {
+		require.True(t, r.sent(t, path, review), "no condition selects this request\nwas %s\nnow %s\n%+v", review.OldObject.Raw, review.Object.Raw, response)
 	}
 	return response
 }
 
-func postTo(t testing.TB, path string, onlyWarn bool, r *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
+func postTo(t testing.TB, path string, v validator, r *admissionv1.AdmissionRequest) *admissionv1.AdmissionResponse {
 	t.Helper()
 	server := webhook.NewServer(webhook.Options{})
-	Register(server, onlyWarn)
+	v.rules.Register(server, v.onlyWarn)
 	body, err := json.Marshal(admissionv1.AdmissionReview{TypeMeta: metav1.TypeMeta{APIVersion: "admission.k8s.io/v1", Kind: "AdmissionReview"}, Request: r})
 	require.NoError(t, err)
 	call := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, bytes.NewReader(body))
@@ -117,6 +122,7 @@ func postTo(t testing.TB, path string, onlyWarn bool, r *admissionv1.AdmissionRe
 // row is a write, and how its errors begin ("spec.host.image: Invalid value: …"). The write
 // is allowed if there are none.
 type row struct {
+	rules    Rules
 	was, now string
 	denied   []string
 	warned   []string
@@ -127,7 +133,7 @@ func runRows(t *testing.T, resource string, rows map[string]row) {
 	for name, test := range rows {
 		t.Run(name, func(t *testing.T) {
 			r := request(t, resource, test.was, test.now)
-			response := post(t, ValidatePath, r)
+			response := test.rules.post(t, ValidatePath, r)
 			require.Equal(t, len(test.denied) == 0, response.Allowed, "%+v", response.Result)
 			if response.Allowed && test.was != "" && strings.HasPrefix(resource, "machineconfigurationversions") {
 				requireCRDAllows(t, resource, r)

@@ -3,7 +3,7 @@
 //
 // Each kind has a file. It begins with the fields that rules read, and its function validate…
 // lists the rules. A rule is a function that says what must not happen. Its name is also in
-// the metrics, the log and the audit log. The two rules about values are in host.go, since all
+// the metrics, the log and the audit log. The rules about values are in host.go, since all
 // kinds share them. This file is what comes before and after the rules.
 package admission
 
@@ -39,23 +39,37 @@ type Verdict struct {
 	Errors field.ErrorList
 	// Stored are errors in fields that the write leaves as they were. They cause only warnings.
 	Stored field.ErrorList
+	// Warnings are about new values that are allowed, and probably a mistake.
+	Warnings []string
 }
+
+// Rules are the rules with their settings. The zero value has the defaults.
+type Rules struct {
+	// RequireFormat denies an image without a format in every Machine and template.
+	RequireFormat bool
+}
+
+// Judge applies the default rules.
+func Judge(kind string, was, now []byte) (Verdict, error) { return Rules{}.Judge(kind, was, now) }
 
 // Judge applies the rules of a kind to an object in JSON. was is the stored object; it is
 // empty on a create. The error says why an object cannot be read.
-func Judge(kind string, was, now []byte) (Verdict, error) {
+func (r Rules) Judge(kind string, was, now []byte) (Verdict, error) {
 	switch kind {
 	case "Machine":
-		return judge(was, now, trimMachine, validateMachine)
+		return judge(was, now, trimMachine, r.validateMachine)
 	case "MachineConfiguration":
-		return judge(was, now, trimConfiguration, validateConfiguration)
+		return judge(was, now, trimConfiguration, r.validateConfiguration)
 	case "MachineConfigurationVersion":
-		return judge(was, now, trimVersion, validateVersion)
+		return judge(was, now, trimVersion, r.validateVersion)
 	case "MachineOperation":
 		return judge(was, now, trimOperation, validateOperation)
 	}
 	return Verdict{}, fmt.Errorf("there are no rules for the kind %q", kind)
 }
+
+// advice is the Origin of what a rule only warns of.
+const advice = "advice"
 
 func judge[T any](wasRaw, nowRaw []byte, trim func(was, now *T) []jsonpatch.Operation, validate func(was, now *T) field.ErrorList) (v Verdict, err error) {
 	var was, now T
@@ -68,10 +82,16 @@ func judge[T any](wasRaw, nowRaw []byte, trim func(was, now *T) []jsonpatch.Oper
 		return v, fmt.Errorf("the object cannot be read: %w", err)
 	}
 	v.Patch = trim(&was, &now)
-	v.Errors = validate(&was, &now)
+	for _, err := range validate(&was, &now) {
+		if err.Origin == advice {
+			v.Warnings = append(v.Warnings, err.Field+": "+err.Detail)
+		} else {
+			v.Errors = append(v.Errors, err)
+		}
+	}
 	// Judged like a new object, it shows all of its errors. The others were stored before.
 	for _, err := range validate(new(T), &now) {
-		if !slices.ContainsFunc(v.Errors, func(e *field.Error) bool { return e.Error() == err.Error() }) {
+		if err.Origin != advice && !slices.ContainsFunc(v.Errors, func(e *field.Error) bool { return e.Error() == err.Error() }) {
 			v.Stored = append(v.Stored, err)
 		}
 	}
@@ -86,15 +106,15 @@ const (
 
 // Register serves the rules. With onlyWarn, a request that breaks one is allowed with a
 // warning, unless it changes what must never change.
-func Register(server webhook.Server, onlyWarn bool) {
+func (r Rules) Register(server webhook.Server, onlyWarn bool) {
 	server.Register(MutatePath, &admission.Webhook{Handler: admission.HandlerFunc(mutate)})
-	server.Register(ValidatePath, &admission.Webhook{Handler: validator{onlyWarn}})
+	server.Register(ValidatePath, &admission.Webhook{Handler: validator{r, onlyWarn}})
 }
 
 // mutate trims images. It leaves an object that cannot be read as it is: the API server
 // applies the schema next, and that has the better message.
 func mutate(_ context.Context, req admission.Request) admission.Response {
-	verdict, _ := Judge(req.Kind.Kind, req.OldObject.Raw, req.Object.Raw)
+	verdict, _ := Rules{}.Judge(req.Kind.Kind, req.OldObject.Raw, req.Object.Raw)
 	response := admission.Patched("", verdict.Patch...)
 	if !ptr.Deref(req.DryRun, false) {
 		trims.WithLabelValues(req.Kind.Kind).Add(float64(len(verdict.Patch)))
@@ -110,18 +130,21 @@ func mutate(_ context.Context, req admission.Request) admission.Response {
 	return response
 }
 
-type validator struct{ onlyWarn bool }
+type validator struct {
+	rules    Rules
+	onlyWarn bool
+}
 
 // immutable are the rules about what must never change.
 var immutable = []string{"deployedVersion", "immutableOperation", "finalPhase", "frozenPair"}
 
 // Handle denies a request that breaks a rule.
 func (v validator) Handle(ctx context.Context, req admission.Request) admission.Response {
-	verdict, err := Judge(req.Kind.Kind, req.OldObject.Raw, req.Object.Raw)
+	verdict, err := v.rules.Judge(req.Kind.Kind, req.OldObject.Raw, req.Object.Raw)
 	if err != nil {
 		return admission.Errored(http.StatusBadRequest, err)
 	}
-	response := admission.Allowed("")
+	response := admission.Allowed("").WithWarnings(verdict.Warnings...)
 	rules := map[string]string{} // those that are broken, and what becomes of the request
 	var denied field.ErrorList
 	for _, err := range verdict.Errors {

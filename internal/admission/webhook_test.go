@@ -78,12 +78,12 @@ func TestOnlyWarn(t *testing.T) {
 			r := request(t, test.resource, test.was, test.now)
 			denials := func() float64 { return testutil.ToFloat64(verdicts.WithLabelValues(r.Kind.Kind, rule, "denied")) }
 			before := denials()
-			denied := postTo(t, ValidatePath, false, r)
+			denied := postTo(t, ValidatePath, validator{}, r)
 			require.False(t, denied.Allowed)
 			require.Equal(t, map[string]string{rule: "denied"}, denied.AuditAnnotations)
 			require.Equal(t, 1.0, denials()-before)
 
-			response := postTo(t, ValidatePath, true, r)
+			response := postTo(t, ValidatePath, validator{onlyWarn: true}, r)
 			if test.immutable {
 				require.Equal(t, denied, response)
 				return
@@ -95,7 +95,7 @@ func TestOnlyWarn(t *testing.T) {
 
 			before = denials()
 			r.DryRun = new(true)
-			require.False(t, postTo(t, ValidatePath, false, r).Allowed)
+			require.False(t, postTo(t, ValidatePath, validator{}, r).Allowed)
 			require.Equal(t, before, denials(), "a dry run does not count")
 		})
 	}
@@ -126,12 +126,12 @@ func TestGeneratedName(t *testing.T) {
 func TestUnreadableObjects(t *testing.T) {
 	r := request(t, "machines", "", "spec: {host: {image: 7}}")
 	require.True(t, post(t, MutatePath, r).Allowed)
-	response := postTo(t, ValidatePath, false, r)
+	response := postTo(t, ValidatePath, validator{}, r)
 	require.False(t, response.Allowed)
 	require.Equal(t, int32(http.StatusBadRequest), response.Result.Code)
 
 	r.Kind.Kind = "Gadget"
-	require.Contains(t, postTo(t, ValidatePath, false, r).Result.Message, `there are no rules for the kind "Gadget"`)
+	require.Contains(t, postTo(t, ValidatePath, validator{}, r).Result.Message, `there are no rules for the kind "Gadget"`)
 }
 
 // For any object, a patch changes only images, and a second one changes nothing.
@@ -140,7 +140,7 @@ func FuzzTrim(f *testing.F) {
 	f.Add("MachineConfigurationVersion", []byte(`{"spec":{"template":{"host":{"image":"\u00a0"}}}}`), []byte(`{"spec":{}}`))
 	f.Add("MachineOperation", []byte(`{"status":{"targets":[{"machineRef":"a","input":{"hostImage":" x"}},null]}}`), []byte(`{"status":{"targets":[{"machineRef":"a"}]}}`))
 	f.Fuzz(func(t *testing.T, kind string, now, was []byte) {
-		verdict, err := Judge(kind, was, now)
+		verdict, err := Rules{}.Judge(kind, was, now)
 		if err != nil || len(verdict.Patch) == 0 {
 			return
 		}
@@ -153,7 +153,7 @@ func FuzzTrim(f *testing.F) {
 		require.NoError(t, err)
 		now, err = patch.Apply(now)
 		require.NoError(t, err, "%s", strings.ToValidUTF8(string(text), "?"))
-		verdict, err = Judge(kind, was, now)
+		verdict, err = Rules{}.Judge(kind, was, now)
 		require.NoError(t, err)
 		require.Empty(t, verdict.Patch)
 	})

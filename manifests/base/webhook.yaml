@@ -1,6 +1,6 @@
 # The API server calls the webhook only for the writes that matchConditions select. All others cost
 # nothing, and succeed while the webhook is down. Up to 512 characters have at most 2,048 bytes, the
-# limit of an image, and are cheaper to count.
+# limit of an image, and are cheaper to count. Cc and Cf are invisible characters, Pi and Pf quotes.
 #
 # Objects get here before the schema is applied: a field of another type is left to the schema. With a
 # list in place of an object, the first lines of a condition fail, and the last one makes it false.
@@ -72,7 +72,7 @@ webhooks:
       - name: new-image-or-format-is-wrong
         expression: |-
           (oldObject == null || object.metadata.generation != oldObject.metadata.generation) &&
-          (object.?spec.?host.?image.orValue('').matches('[\\p{Cc}\\p{Cf}]') ||
+          (object.?spec.?host.?image.orValue('').matches('[\\p{Cc}\\p{Cf}\\p{Pi}\\p{Pf}]') ||
             object.?spec.?host.?image.orValue('').size() > 512 ||
             (!(object.?spec.?host.?provisioningFormat.orValue('') in ['CloudInit', 'Ignition']) &&
               (object.?spec.?host.?provisioningFormat.orValue('') != '' ||
@@ -89,7 +89,7 @@ webhooks:
       - name: new-image-or-format-is-wrong
         expression: |-
           (oldObject == null || object.metadata.generation != oldObject.metadata.generation) &&
-          (object.?spec.?template.?host.?image.orValue('').matches('[\\p{Cc}\\p{Cf}]') ||
+          (object.?spec.?template.?host.?image.orValue('').matches('[\\p{Cc}\\p{Cf}\\p{Pi}\\p{Pf}]') ||
             object.?spec.?template.?host.?image.orValue('').size() > 512 ||
             !(object.?spec.?template.?host.?provisioningFormat.orValue('') in ['', 'CloudInit', 'Ignition']))
     admissionReviewVersions: [v1]

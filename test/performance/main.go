@@ -29,6 +29,7 @@ const (
 	idle       = "idle"       // a webhook of controller-runtime that allows everything, called for every write
 	every      = "every"      // hostformat, called for every write
 	hostformat = "hostformat" // hostformat as it ships
+	required   = "required"   // hostformat with the conditions of requireFormat
 )
 
 func main() {
@@ -72,6 +73,8 @@ func run(ctx context.Context, rounds int) (err error) {
 	for _, write := range []string{"create", "label", "image"} {
 		cost := ratio(taken[write+hostformat], taken[write+none])
 		compare("clean "+write+", compared with no admission", cost, 1.06, cost <= 1.06)
+		cost = ratio(taken[write+required], taken[write+none])
+		compare("clean "+write+" with requireFormat, compared with no admission", cost, 1.06, cost <= 1.06)
 	}
 	for _, write := range []string{"create", "label", "image"} {
 		cost := ratio(taken[write+every], taken[write+idle])
@@ -126,7 +129,7 @@ func (t *testbed) writes(ctx context.Context, rounds int) (map[string][]float64,
 				timed("label", func() error { return t.patch(ctx, name, `{"metadata":{"labels":{"a":"b"}}}`) }),
 				timed("image", func() error { return t.patch(ctx, name, `{"spec":{"host":{"image":"img-b"}}}`) }),
 			)
-		}, none, idle, every, hostformat)
+		}, none, idle, every, hostformat, required)
 		if err != nil {
 			return nil, err
 		}

@@ -59,7 +59,7 @@ func newTestbed(ctx context.Context) (_ *testbed, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, variant := range []string{idle, every, hostformat} {
+	for _, variant := range []string{idle, every, hostformat, required} {
 		if err := t.install(ctx, variant, idleConfig); err != nil {
 			return nil, err
 		}
@@ -82,7 +82,7 @@ func (t *testbed) install(ctx context.Context, variant string, idleConfig func(p
 	mutating.Name, validating.Name = variant, variant
 	change := func(selector **metav1.LabelSelector, config *admissionregistrationv1.WebhookClientConfig, conditions *[]admissionregistrationv1.MatchCondition, path string) {
 		*selector = &metav1.LabelSelector{MatchLabels: map[string]string{"bench": variant}}
-		if variant != hostformat {
+		if variant == idle || variant == every {
 			*conditions = nil
 		}
 		if variant == idle {
@@ -103,6 +103,17 @@ func (t *testbed) install(ctx context.Context, variant string, idleConfig func(p
 			return err
 		}
 		if out, err := t.cluster.Kubectl(ctx, text, "apply", "--server-side", "-f", "-"); err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+	}
+	// Clean writes are not sent, so the flag of the process does not change what they cost.
+	if variant == required {
+		patch, err := os.ReadFile(filepath.Join(t.cluster.Root, "manifests", "require-format", "conditions.yaml"))
+		if err != nil {
+			return err
+		}
+		renamed := strings.Replace(string(patch), "name: hostformat\n", "name: "+variant+"\n", 1)
+		if out, err := t.cluster.Kubectl(ctx, nil, "patch", "validatingwebhookconfiguration", variant, "--patch", renamed); err != nil {
 			return fmt.Errorf("%w: %s", err, out)
 		}
 	}
@@ -156,7 +167,7 @@ func serveIdle(port, dir string) error {
 // waitForWebhooks waits until the API server calls the webhook of each variant.
 func (t *testbed) waitForWebhooks(ctx context.Context) error {
 	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, time.Minute, true, func(ctx context.Context) (bool, error) {
-		for _, variant := range []string{every, hostformat} {
+		for _, variant := range []string{every, hostformat, required} {
 			raw, err := t.client.Post().Resource("machines").Param("dryRun", "All").Body(machine(variant, "probe", " img-a")).DoRaw(ctx)
 			if err != nil || bytes.Contains(raw, []byte(`" img-a"`)) {
 				return false, nil //nolint:nilerr // not yet

@@ -1,0 +1,2 @@
+resources: [../../../../../manifests/standalone]
+components: [../../../../../manifests/require-format]

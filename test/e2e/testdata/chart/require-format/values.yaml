@@ -1,0 +1,2 @@
+requireFormat: true
+controller: {enabled: true}
