@@ -12,11 +12,28 @@ import (
 	"strings"
 )
 
+// etcdVersion is built for each version of Kubernetes.
+const etcdVersion = "v3.7.3"
+
+const buildTime = "about 20 minutes on 2 cores, once"
+
+// fromSource compiles a minor version into the cache, and returns its folder.
+func fromSource(ctx context.Context, cache string, minor int) (string, error) {
+	// The patch release of go.mod shares its compiled packages with hostformat.
+	kubernetes, err := version(ctx, "k8s.io/api")
+	kubernetes = strings.Replace(kubernetes, "v0.", "v1.", 1)
+	if minorOf(kubernetes) != minor {
+		kubernetes, err = version(ctx, fmt.Sprintf("k8s.io/kubernetes@v1.%d", minor))
+	}
+	if err != nil {
+		return "", err
+	}
+	folder := filepath.Join(cache, fmt.Sprintf("kubernetes-%s-etcd-%s-%s", kubernetes, etcdVersion, platform))
+	return folder, build(ctx, folder, kubernetes)
+}
+
 // build compiles the programs into a folder. The folder appears when all of them are there.
 func build(ctx context.Context, folder, kubernetes string) error {
-	if err := os.MkdirAll(filepath.Dir(folder), 0o755); err != nil {
-		return err
-	}
 	tmp, err := os.MkdirTemp(filepath.Dir(folder), ".building-*")
 	if err != nil {
 		return err
