@@ -14,20 +14,27 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 replacements:
   - source: {kind: ConfigMap, name: hostformat-namespace, fieldPath: data.name}
+    # Kustomize before 5.8 selects nothing for a regular expression, and does not say so.
     targets:
       - select: {kind: Namespace, name: hostformat-system}
         fieldPaths: [metadata.name]
-      - select: {kind: "(Cluster)?RoleBinding"}
+      - select: {kind: RoleBinding}
         fieldPaths: ["subjects.[namespace=hostformat-system].namespace"]
-      - select: {kind: "(Mutating|Validating)WebhookConfiguration"}
+      - select: {kind: ClusterRoleBinding}
+        reject: [{name: hostformat-agent}, {name: hostformat-agent-nodes}, {name: hostformat-agent-pods}] # for groups
+        fieldPaths: ["subjects.[namespace=hostformat-system].namespace"]
+      - select: {group: admissionregistration.k8s.io, name: hostformat}
         fieldPaths: [webhooks.*.clientConfig.service.namespace]
-      - select: {kind: "(Mutating|Validating)WebhookConfiguration"}
+      - select: {group: admissionregistration.k8s.io, name: hostformat}
         fieldPaths: ["metadata.annotations.[cert-manager.io/inject-ca-from]"]
         options: {delimiter: /, index: 0}
       - select: {kind: Certificate, name: hostformat-webhook}
         fieldPaths: [spec.dnsNames.*]
         options: {delimiter: ., index: 1}
-      - select: {kind: ValidatingAdmissionPolicy, name: "hostformat-metal3-.*"}
+      - select: {kind: ValidatingAdmissionPolicy, name: hostformat-metal3-secrets}
+        fieldPaths: ["spec.matchConditions.[name=controller].expression"]
+        options: {delimiter: ":", index: 2}
+      - select: {kind: ValidatingAdmissionPolicy, name: hostformat-metal3-hosts}
         fieldPaths: ["spec.matchConditions.[name=controller].expression"]
         options: {delimiter: ":", index: 2}
       - select: {namespace: hostformat-system}
