@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -174,6 +175,7 @@ var newWording = strings.NewReplacer(
 	" targets[", " status.targets[", "[targets[", "[status.targets[",
 	// older than 1.37
 	"map[string]interface {}{", "{",
+	`Invalid value: "object"`, "Invalid value",
 	"may not be longer than 2048 bytes", "may not be longer than 2048 bytes", // our own
 	"may not be longer than 2048", "may not be more than 2048 bytes",
 )
@@ -184,6 +186,10 @@ func requireAnswer(t *testing.T, r row, got answer, ownCRDs bool) {
 	words := r.denied
 	if ownCRDs && r.schema != "" {
 		words = r.schema
+		// For a rule in CEL, older API servers show the type instead of the value.
+		if typed := `Invalid value: "string"`; strings.Contains(got.err, typed) {
+			words = regexp.MustCompile(`Invalid value: "[^"]*"`).ReplaceAllString(words, typed)
+		}
 	}
 	if words == "" {
 		require.Empty(t, got.err)
