@@ -176,13 +176,13 @@ func TestRefusals(t *testing.T) {
 		says      string
 		permanent bool
 	}{
-		"paused":                     {change: paused, says: "is paused; remove the annotation baremetalhost.metal3.io/paused", permanent: true},
+		"paused":                     {change: paused, says: "is paused; ask who set the annotation baremetalhost.metal3.io/paused", permanent: true},
 		"detached":                   {change: `{"metadata":{"annotations":{"baremetalhost.metal3.io/detached":""}}}`, says: "is detached", permanent: true},
 		"detached by status":         {status: ready + `,"operationalStatus":"detached"`, says: "is detached", permanent: true},
-		"switched off":               {change: `{"spec":{"online":false}}`, says: "is switched off; set spec.online to true", permanent: true},
+		"switched off":               {change: `{"spec":{"online":false}}`, says: "is switched off; ask who set spec.online", permanent: true},
 		"externally provisioned":     {change: `{"spec":{"externallyProvisioned":true}}`, says: "spec.externallyProvisioned", permanent: true},
 		"custom deploy":              {change: `{"spec":{"customDeploy":{"method":"install_coreos"}}}`, says: "spec.customDeploy", permanent: true},
-		"of Cluster API":             {change: `{"spec":{"consumerRef":{"apiVersion":"infrastructure.cluster.x-k8s.io/v1beta1","kind":"Metal3Machine","name":"a"}}}`, says: "is used by Metal3Machine a; remove spec.consumerRef", permanent: true},
+		"of Cluster API":             {change: `{"spec":{"consumerRef":{"apiVersion":"infrastructure.cluster.x-k8s.io/v1beta1","kind":"Metal3Machine","name":"a"}}}`, says: "is used by Metal3Machine a (spec.consumerRef)", permanent: true},
 		"of another Machine":         {change: `{"spec":{"consumerRef":{"apiVersion":"unbounded-cloud.io/v1alpha3","kind":"Machine","name":"a"}}}`, says: "is used by Machine a", permanent: true},
 		"being deleted":              {change: `{"metadata":{"finalizers":["example.com/a"]}}`, says: "is being deleted", permanent: true},
 		"provisioning":               {status: state("provisioning"), says: "is provisioning; wait until it is provisioned or available", permanent: true},
@@ -228,6 +228,7 @@ func TestRefusals(t *testing.T) {
 			before := encode(t, s.get(t, host))
 			_, err := s.open(t).Replace(t.Context(), r)
 			require.ErrorContains(t, err, test.says)
+			require.NotContains(t, err.Error(), "remove", "the operator wipes a host that loses some of its fields")
 			require.Equal(t, test.permanent, provider.IsPermanent(err), "%v", err)
 			require.Equal(t, err, s.open(t).Check(t.Context(), r))
 			require.Equal(t, before, encode(t, s.get(t, host)))

@@ -129,7 +129,7 @@ func (h *host) change(r provider.Replacement, image *image, secret string) map[s
 func (h *host) refuse(r provider.Replacement) error {
 	state, status, operation := h.Status.Provisioning.State, h.Status.OperationalStatus, h.Metadata.Annotations[nameAnnotation]
 	permanent := func(reason string) error {
-		return provider.Permanent(fmt.Errorf("%s %s; then create a new operation", h, reason))
+		return provider.Permanent(fmt.Errorf("%s %s%s", h, reason, thenAgain))
 	}
 	fence, err := strconv.ParseInt(cmp.Or(h.Metadata.Annotations[fenceAnnotation], "0"), 10, 64)
 	switch {
@@ -138,7 +138,7 @@ func (h *host) refuse(r provider.Replacement) error {
 	case r.Fence <= fence:
 		return provider.Permanent(fmt.Errorf("%s was replaced for the later operation %q", h, operation))
 	case h.unsuitable(r.Machine) != "":
-		return permanent(h.unsuitable(r.Machine))
+		return provider.Permanent(fmt.Errorf("%s %s", h, h.unsuitable(r.Machine)))
 	case h.latest() != "" && h.failed():
 		return nil // another image is what the host needs
 	case h.latest() != "" && h.progress(h.latest()).State == provider.Running:
@@ -156,20 +156,24 @@ func (h *host) refuse(r provider.Replacement) error {
 	return permanent("is " + state + "; wait until it is provisioned or available")
 }
 
-// unsuitable returns what somebody has to change before the host of a Machine can be replaced.
+const thenAgain = "; then create a new operation"
+
+// unsuitable returns why the host of a Machine cannot be replaced as it is. People do what a message
+// says, so none may suggest a change after which the operator wipes a host that is not drained.
 func (h *host) unsuitable(machine string) string {
+	const keep = "; keep this field, because the operator can wipe the host at once without it, and replace the host by other means"
 	consumer := h.Spec.ConsumerRef
 	switch {
 	case h.Metadata.DeletionTimestamp != nil:
-		return "is being deleted; create it again"
-	case h.obstacle() != "":
-		return h.obstacle()
+		return "is being deleted; ask who deleted it"
 	case h.Spec.ExternallyProvisioned:
-		return "is not provisioned by Metal3; remove spec.externallyProvisioned"
+		return "is not provisioned by Metal3 (spec.externallyProvisioned)" + keep
 	case len(h.Spec.CustomDeploy) > 0:
-		return "is not installed from an image; remove spec.customDeploy"
+		return "is not installed from an image (spec.customDeploy)" + keep
 	case consumer != (corev1.ObjectReference{}) && !isMachine(consumer, machine):
-		return fmt.Sprintf("is used by %s %s; remove spec.consumerRef if the host now belongs to Machine %s", consumer.Kind, consumer.Name, machine)
+		return fmt.Sprintf("is used by %s %s (spec.consumerRef); check the providerID of Machine %s, or replace the host through its owner", consumer.Kind, consumer.Name, machine)
+	case h.obstacle() != "":
+		return h.obstacle() + thenAgain
 	}
 	return ""
 }
@@ -186,13 +190,18 @@ func (h *host) obstacle() string {
 	_, detached := h.Metadata.Annotations[detachedAnnotation]
 	switch {
 	case paused:
-		return "is paused; remove the annotation " + pausedAnnotation
+		return "is paused; " + askOwner(pausedAnnotation)
 	case detached || h.Status.OperationalStatus == "detached":
-		return "is detached; remove the annotation " + detachedAnnotation
+		return "is detached; " + askOwner(detachedAnnotation)
 	case !h.Spec.Online:
-		return "is switched off; set spec.online to true"
+		return "is switched off; ask who set spec.online to false whether the host may run"
 	}
 	return ""
+}
+
+// askOwner does not say to remove the annotation: it may hold back a change that wipes the host.
+func askOwner(annotation string) string {
+	return "ask who set the annotation " + annotation + " to finish their work"
 }
 
 // failed reports whether the last attempt to install the image of the host has failed. Since
