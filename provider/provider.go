@@ -23,7 +23,8 @@
 //   - No later start. If the installation cannot start now, for example because the host
 //     is switched off or in maintenance, return an error and change nothing. The
 //     installation must not start by itself later.
-//   - Refusals come early. Check returns the errors that Replace would return.
+//   - Refusals come early. If it is a Checker, Check returns the errors that Replace would
+//     return.
 //   - Short calls. Replace returns when the request is accepted, not when the host is
 //     installed. Each call returns soon after its context is done.
 //   - Down first. Never report Succeeded, or OldHostDown, while the old system runs.
@@ -69,6 +70,27 @@ type Provider interface {
 	Poll(ctx context.Context, operationID string) (Progress, error)
 }
 
+// Checker is a Provider that can say in advance whether it would refuse a host. Implement it
+// if you can: otherwise, a refusal comes only after the pods of the host have been evicted.
+type Checker interface {
+	Provider
+
+	// Check returns the error that Replace would return now, and changes nothing. The
+	// controller calls it when it plans a replacement, then without user data, and before
+	// it evicts the pods of the host.
+	Check(ctx context.Context, r Replacement) error
+}
+
+// AsChecker returns p if it is a Checker, or the Checker that it embeds as a Provider.
+func AsChecker(p Provider) (Checker, bool) {
+	for ; p != nil; p = embedded(p) {
+		if checker, ok := p.(Checker); ok {
+			return checker, true
+		}
+	}
+	return nil, false
+}
+
 // Replacement is a request to install a host.
 type Replacement struct {
 	// Key identifies the request. It is the same in each attempt, and different for each
@@ -92,6 +114,10 @@ type Replacement struct {
 	// UserData is what the host boots with, at most MaxUserDataBytes. It can contain
 	// credentials: never log it, and never store it where others can read it.
 	UserData []byte
+
+	// Target repeats Key, Machine and ProviderID for providers of the first release. New
+	// providers do not need it.
+	Target Target
 }
 
 // MaxUserDataBytes is the maximum size of the user data. A provider that accepts less
