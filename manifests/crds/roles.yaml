@@ -29,3 +29,7 @@ rules:
   - apiGroups: [unbounded-cloud.io]
     resources: [machineoperations]
     verbs: [get, list, watch, create, update, patch, delete]
+  # A plan shows what is installed now.
+  - apiGroups: [unbounded-cloud.io]
+    resources: [machines]
+    verbs: [get, list]

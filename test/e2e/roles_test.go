@@ -48,7 +48,7 @@ func TestRolesOfUsers(t *testing.T) {
 		}
 		require.EventuallyWithT(t, func(collect *assert.CollectT) { // the API server learns of the binding
 			for resource := range kinds {
-				assert.Equal(collect, bound != role || resource == "machineoperations", allowed(collect, resource, "", "list"), "%s: list %s", bound, resource)
+				assert.Equal(collect, bound != role || resource == "machineoperations" || resource == "machines", allowed(collect, resource, "", "list"), "%s: list %s", bound, resource)
 				for _, verb := range []string{"create", "patch", "delete"} {
 					assert.Equal(collect, slices.Contains(writes, resource), allowed(collect, resource, "", verb), "%s: %s %s", bound, verb, resource)
 				}

@@ -33,6 +33,8 @@ type Options struct {
 	Controllers string
 	// Simulated is what its flag --simulated-provider says.
 	Simulated string
+	// RequireFormat does what the component manifests/require-format does.
+	RequireFormat bool
 	// APIServer are more flags of the API server, without their dashes.
 	APIServer map[string]string
 	// Args are more flags of the webhook, which win over all others.
@@ -161,7 +163,7 @@ func (c *Cluster) InstallCRDs(ctx context.Context, dir string) error {
 }
 
 // Command prepares a kubectl of this cluster: the one of KUBEBUILDER_ASSETS if it
-// is set, otherwise the one on PATH.
+// is set, otherwise the one on PATH. It finds the plugin of this checkout.
 func (c *Cluster) Command(ctx context.Context, args ...string) *exec.Cmd {
 	kubectl := "kubectl"
 	if assets := os.Getenv("KUBEBUILDER_ASSETS"); assets != "" {
@@ -169,7 +171,8 @@ func (c *Cluster) Command(ctx context.Context, args ...string) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(ctx, kubectl, args...)
 	// A short command takes a fifth less of the processors if it uses only one.
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+c.Kubeconfig, "GOMAXPROCS=1", rareGC())
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+c.Kubeconfig, "GOMAXPROCS=1", rareGC(),
+		"PATH="+c.programs()+string(os.PathListSeparator)+os.Getenv("PATH"))
 	return cmd
 }
 

@@ -61,7 +61,7 @@ func (c *Cluster) waitForGuard(ctx context.Context, wanted bool) error {
 		stored, err := client.Resource(v1alpha3.GroupVersion.WithResource("machines")).Create(ctx, &unstructured.Unstructured{Object: map[string]any{
 			"apiVersion": v1alpha3.GroupVersion.String(), "kind": "Machine",
 			"metadata": map[string]any{"name": "hostformat-probe"},
-			"spec":     map[string]any{"host": map[string]any{"image": image}},
+			"spec":     map[string]any{"host": map[string]any{"image": image, "provisioningFormat": "CloudInit"}},
 		}}, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 		if err != nil {
 			return "", err

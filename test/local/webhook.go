@@ -116,6 +116,9 @@ func (c *Cluster) StartWebhook(ctx context.Context, args ...string) error {
 			return err
 		}
 	}
+	if c.options.RequireFormat {
+		args = append([]string{"--require-format"}, args...)
+	}
 	p.cmd = exec.Command(c.Program("webhook"), append([]string{
 		"--cert-dir", c.dir, "--host", loopback, "--port", strconv.Itoa(p.port),
 		"--health-probe-bind-address", loopbackAddress(p.health),
@@ -236,8 +239,7 @@ func (c *Cluster) ClientConfig(path string) admissionregistrationv1.WebhookClien
 }
 
 // WebhookConfigurations returns what manifests/base/webhook.yaml ships, with nothing
-// changed but the client configuration and, if every write is to be sent to the
-// webhook, the conditions.
+// changed but the client configuration and, with RequireFormat, the conditions.
 func (c *Cluster) WebhookConfigurations() (*admissionregistrationv1.MutatingWebhookConfiguration, *admissionregistrationv1.ValidatingWebhookConfiguration, error) {
 	text, err := os.ReadFile(filepath.Join(c.Root, "manifests", "base", "webhook.yaml"))
 	if err != nil {
@@ -263,5 +265,28 @@ func (c *Cluster) WebhookConfigurations() (*admissionregistrationv1.MutatingWebh
 		w := &validating.Webhooks[i]
 		w.ClientConfig = c.ClientConfig(*w.ClientConfig.Service.Path)
 	}
-	return mutating, validating, nil
+	if c.options.RequireFormat {
+		err = c.requireFormat(validating)
+	}
+	return mutating, validating, err
+}
+
+// requireFormat replaces the conditions of webhooks with those of manifests/require-format.
+func (c *Cluster) requireFormat(validating *admissionregistrationv1.ValidatingWebhookConfiguration) error {
+	text, err := os.ReadFile(filepath.Join(c.Root, "manifests", "require-format", "conditions.yaml"))
+	if err != nil {
+		return err
+	}
+	patch := &admissionregistrationv1.ValidatingWebhookConfiguration{}
+	if err := yaml.UnmarshalStrict(text, patch); err != nil {
+		return err
+	}
+	for _, patched := range patch.Webhooks {
+		for i := range validating.Webhooks {
+			if w := &validating.Webhooks[i]; w.Name == patched.Name {
+				w.MatchConditions = patched.MatchConditions
+			}
+		}
+	}
+	return nil
 }
