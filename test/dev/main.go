@@ -17,17 +17,19 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	crds := flag.String("crds", "", "folder of CRDs to install; empty for those of this project")
+	options := local.Options{Controllers: "*", Simulated: "lost=never-returns", Log: os.Stderr}
+	flag.StringVar(&options.CRDs, "crds", "", "folder of CRDs to install; empty for those of this project, with sample Machines")
+	flag.BoolVar(&options.RequireFormat, "require-format", false, "deny every image without a declared format")
 	dir := flag.String("dir", ".dev", "folder to write the kubeconfig to")
 	flag.Parse()
-	if err := run(ctx, *crds, *dir); err != nil {
+	if err := run(ctx, options, *dir); err != nil {
 		fmt.Fprintln(os.Stderr, "dev:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, crds, dir string) (err error) {
-	cluster, err := local.Start(ctx, local.Options{CRDs: crds, Controllers: "*", Simulated: "lost=never-returns", Log: os.Stderr})
+func run(ctx context.Context, options local.Options, dir string) (err error) {
+	cluster, err := local.Start(ctx, options)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // interrupted while starting
@@ -41,6 +43,16 @@ func run(ctx context.Context, crds, dir string) (err error) {
 		}
 	}()
 
+	next := ""
+	if options.CRDs == "" { // the controller may not run over other CRDs
+		if err := addSamples(ctx, cluster); err != nil && ctx.Err() == nil {
+			return err
+		}
+		if err := collectGarbage(ctx, cluster.Config); err != nil {
+			return err
+		}
+		next = suggestions
+	}
 	content, err := os.ReadFile(cluster.Kubeconfig)
 	if err != nil {
 		return err
@@ -57,6 +69,8 @@ func run(ctx context.Context, crds, dir string) (err error) {
 	}
 	defer os.Remove(kubeconfig)
 	fmt.Printf("ready: export KUBECONFIG=%s\n", kubeconfig)
+	fmt.Printf("\nIn another terminal, run that, and this for kubectl and the plugin:\n\n  export PATH=\"%s:%s:$PATH\"\n%s\n",
+		filepath.Dir(cluster.Program("kubectl-hostformat")), filepath.Dir(cluster.Command(ctx).Path), next)
 
 	select {
 	case <-ctx.Done():
