@@ -2,6 +2,7 @@ package providertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -33,7 +34,9 @@ var contract = []clause{
 	{"refusals come early", earlyRefusals},
 	{"unknown images are refused for good", unknownImage},
 	{"progress while the host is installed", progress},
-	{"a host that is being installed is refused", busyHost},
+	{"a host that is being installed is refused or taken over", busyHost},
+	{"down first", downFirst},
+	{"no installation without an end", givenUp},
 }
 
 func unknownID(ctx context.Context, s *suite) error {
@@ -127,6 +130,9 @@ func recordFirst(ctx context.Context, s *suite) error {
 		if err == nil {
 			break
 		}
+		if provider.IsRefused(err) && s.Installations() != before {
+			return fmt.Errorf("Replace returns an error that was made with Refused, although the host is installed for this key. Use Refused only if you know that no call with the key was accepted: %w", err)
+		}
 		if provider.IsPermanent(err) || time.Now().After(end) {
 			return fmt.Errorf("Replace does not accept a request after the same one was interrupted: %w", err)
 		}
@@ -204,7 +210,7 @@ func oneSpelling(ctx context.Context, s *suite) error {
 	for _, other := range s.OtherSpellings {
 		r := s.next()
 		r.ProviderID = other
-		refusal, wrong := s.refuse(ctx, r)
+		refusal, wrong := s.refuse(ctx, withTarget(r))
 		if wrong != nil {
 			return fmt.Errorf("one host, one spelling: %q names the host %q, and has to be refused, because two operations could otherwise replace it at the same time: %w", other, s.ProviderID, wrong)
 		}
@@ -233,12 +239,14 @@ func noLaterStart(ctx context.Context, s *suite) error {
 }
 
 func earlyRefusals(ctx context.Context, s *suite) error {
+	if !s.checks() {
+		return missingField("Open to a provider with the method Check")
+	}
 	r, before := s.next(), s.Installations()
-	for _, check := range []provider.Replacement{
-		{Key: r.Key, Machine: r.Machine, ProviderID: r.ProviderID, Image: r.Image, Format: r.Format, Operation: r.Operation, Fence: r.Fence}, // without user data
-		s.request(r.Fence + 5),
-	} {
-		if err := s.repeat(ctx, func() error { return s.Open().Check(ctx, check) }); err != nil {
+	plan := r
+	plan.UserData = nil
+	for _, check := range []provider.Replacement{plan, s.request(r.Fence + 5)} {
+		if err := s.repeat(ctx, func() error { return s.check(ctx, check) }); err != nil {
 			return fmt.Errorf("Check refuses a host that can be replaced (%s): %w", check, err)
 		}
 	}
@@ -248,7 +256,7 @@ func earlyRefusals(ctx context.Context, s *suite) error {
 	if err := s.installed(1, before, "after two calls of Check and one of Replace. Check must neither install the host nor store anything"); err != nil {
 		return err
 	}
-	if err := s.Open().Check(ctx, r); err != nil {
+	if err := s.check(ctx, r); err != nil {
 		return fmt.Errorf("Check refuses a key that was accepted, and Replace does not: %w", err)
 	}
 	return nil
@@ -278,10 +286,13 @@ func shortCalls(ctx context.Context, s *suite) error {
 		name string
 		call func() error
 	}{
-		{"Check", func() error { return client.Check(ctx, r) }},
+		{"Check", func() error { return s.check(ctx, r) }},
 		{"Replace", func() error { _, err := client.Replace(ctx, r); return err }},
 		{"Poll", func() error { _, err := client.Poll(ctx, s.UnknownID); return err }},
 	} {
+		if method.name == "Check" && !s.checks() {
+			continue
+		}
 		returned, err := s.returns(method.call)
 		if !returned {
 			return fmt.Errorf("%s ignores its context: the context was done, and the call did not return within %s. Pass the context to each request", method.name, s.Timeout)
@@ -334,10 +345,14 @@ func busyHost(ctx context.Context, s *suite) error {
 	if err != nil {
 		return err
 	}
-	other, refused := s.next(), s.next()
-	refusal, wrong := s.refuse(ctx, refused)
+	other, later, before := s.next(), s.next(), s.Installations()
+	refusal, wrong := s.refuse(ctx, later)
+	if errors.Is(wrong, errAccepted) {
+		release()
+		return takenOver(ctx, s, id, later, before)
+	}
 	if wrong != nil {
-		return fmt.Errorf("a host that is being installed for another operation has to be refused: %w", wrong)
+		return fmt.Errorf("a host that is being installed for another operation has to be refused or taken over: %w", wrong)
 	}
 	if provider.IsPermanent(refusal) {
 		return fmt.Errorf("a host that is being installed for another operation is refused with a permanent error, although it can be replaced later: %w", refusal)
@@ -346,5 +361,65 @@ func busyHost(ctx context.Context, s *suite) error {
 	if err := s.finish(ctx, id); err != nil {
 		return err
 	}
-	return s.repeatRefused(ctx, other, refused)
+	return s.repeatRefused(ctx, other, later)
+}
+
+// takenOver checks a provider that has accepted a later request during an installation.
+func takenOver(ctx context.Context, s *suite, earlier string, later provider.Replacement, before int) error {
+	if err := s.install(ctx, later); err != nil {
+		return fmt.Errorf("after a higher fence has taken over the host: %w", err)
+	}
+	if progress, err := s.Open().Poll(ctx, earlier); progress.State != provider.Failed && !provider.IsPermanent(err) {
+		return fmt.Errorf("Poll reports %q for an installation that a higher fence has taken over. Report %q: the host does not run its image", progress.State, provider.Failed)
+	}
+	return s.installed(1, before, "when a higher fence took it over")
+}
+
+func downFirst(ctx context.Context, s *suite) error {
+	if s.System == nil {
+		return missingField("System")
+	}
+	old, release := s.System(), func() {}
+	if old == "" {
+		return errors.New("Config.System says that no system runs on a host that is installed")
+	}
+	if s.Hold != nil { // for the first answer, so that it is one of a running installation
+		release = sync.OnceFunc(s.Hold())
+	}
+	defer release()
+	id, err := s.accept(ctx, s.next())
+	if err != nil {
+		return err
+	}
+	return s.await(ctx, id, provider.Succeeded, func(progress provider.Progress) error {
+		defer release()
+		if (progress.OldHostDown || progress.State == provider.Succeeded) && s.System() == old {
+			return fmt.Errorf("Poll reports %+v while the old system runs. The controller would delete pods that still run", progress)
+		}
+		return nil
+	})
+}
+
+func givenUp(ctx context.Context, s *suite) error {
+	if s.BrokenImage == "" {
+		return missingField("BrokenImage")
+	}
+	r := s.next()
+	r.Image = s.BrokenImage
+	id, err := s.accept(ctx, r)
+	if err != nil {
+		return err
+	}
+	if err := s.await(ctx, id, provider.Failed, nil); err != nil {
+		return fmt.Errorf("the installation of a broken image has to fail, at the latest after a time limit of the provider: %w", err)
+	}
+	repair, before := s.next(), s.Installations()
+	err = s.repeat(ctx, func() error { return s.check(ctx, repair) })
+	if err == nil {
+		err = s.install(ctx, repair)
+	}
+	if err != nil {
+		return fmt.Errorf("a higher fence has to take over a host whose installation has failed, or a bad image blocks its own repair: %w", err)
+	}
+	return s.installed(1, before, "after an installation had failed")
 }

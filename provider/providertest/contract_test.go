@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -30,8 +31,8 @@ type site struct {
 }
 
 type job struct {
-	fence int64
-	done  bool
+	fence        int64
+	done, failed bool
 }
 
 func newSite() *site { return &site{jobs: map[string]*job{}} }
@@ -51,7 +52,7 @@ func (s *site) set(field *bool) func() {
 // install starts an installation, whatever happened before.
 func (s *site) install(r provider.Replacement) {
 	s.installs++
-	s.latest = &job{fence: r.Fence}
+	s.latest = &job{fence: r.Fence, failed: r.Image == "broken"}
 	s.jobs[r.Key] = s.latest
 }
 
@@ -75,7 +76,7 @@ func (s *site) judge(r provider.Replacement) error {
 	case s.latest != nil && s.running(s.latest):
 		return errors.New("the host is being installed")
 	case s.disabled:
-		return errors.New("the host is switched off")
+		return provider.Refused(errors.New("the host is switched off"))
 	}
 	return nil
 }
@@ -104,6 +105,8 @@ func newClient(s *site) *client {
 		switch j := c.jobs[id]; {
 		case j == nil:
 			return provider.Progress{}, provider.Permanent(fmt.Errorf("no installation %q is known", id))
+		case j.failed:
+			return provider.Progress{State: provider.Failed, Message: "the host has not booted"}, nil
 		case c.running(j):
 			return provider.Progress{State: provider.Running, Message: "the host is being installed"}, nil
 		}
@@ -152,14 +155,34 @@ func configure(s *site, breaks func(*client)) Config {
 			defer s.mu.Unlock()
 			return s.installs
 		},
+		System: func() string {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if s.running(s.latest) { // the old system runs until the end
+				return fmt.Sprint(s.installs - 1)
+			}
+			return fmt.Sprint(s.installs)
+		},
 		Hold:       func() func() { return s.set(&s.held) },
 		Disable:    func() func() { return s.set(&s.disabled) },
-		ProviderID: "bay-1", OtherSpellings: []string{"BAY-1", "bay-1/"}, UnknownImage: "unknown",
+		ProviderID: "bay-1", OtherSpellings: []string{"BAY-1", "bay-1/"}, UnknownImage: "unknown", BrokenImage: "broken",
 	}
 }
 
 func TestContractIsKept(t *testing.T) {
 	Run(t, configure(newSite(), func(*client) {}))
+}
+
+func TestContractIsKeptWithTakeover(t *testing.T) {
+	Run(t, configure(newSite(), func(c *client) {
+		right := c.replace
+		c.replace = func(ctx context.Context, r provider.Replacement) (string, error) {
+			if c.latest != nil && r.Fence > c.latest.fence && c.running(c.latest) {
+				c.latest.done, c.latest.failed = true, true
+			}
+			return right(ctx, r)
+		}
+	}))
 }
 
 // A provider can hold a lock while it uses the context.
@@ -195,6 +218,9 @@ func TestContractIsComplete(t *testing.T) {
 	require.Subset(t, clauses, guarantees)
 }
 
+// timesOut matches the failures that are only noticed after Config.Timeout.
+var timesOut = regexp.MustCompile("did not return|returns only when|has not failed within")
+
 // Each provider breaks one clause, which is the first that fails, with words that say so.
 func TestContractIsBroken(t *testing.T) {
 	const (
@@ -210,7 +236,9 @@ func TestContractIsBroken(t *testing.T) {
 		image      = "unknown images are refused for good"
 		short      = "short calls"
 		running    = "progress while the host is installed"
-		busy       = "a host that is being installed is refused"
+		busy       = "a host that is being installed is refused or taken over"
+		down       = "down first"
+		end        = "no installation without an end"
 	)
 	type (
 		ctx         = context.Context
@@ -512,7 +540,7 @@ func TestContractIsBroken(t *testing.T) {
 			}
 		}, `Poll returns the state "Running" and the message ""`},
 
-		"replaces a busy host": {busy, func(c *client) {
+		"takes over a busy host, and lets both installations succeed": {busy, func(c *client) {
 			right := c.judge
 			c.judge = func(r replacement) error {
 				if c.held {
@@ -520,7 +548,7 @@ func TestContractIsBroken(t *testing.T) {
 				}
 				return right(r)
 			}
-		}, "a host that is being installed for another operation has to be refused: Replace accepts it"},
+		}, `Poll reports "Succeeded" for an installation that a higher fence has taken over`},
 		"stores the key of a request for a busy host": {busy, func(c *client) {
 			right := c.replace
 			c.replace = func(ctx ctx, r replacement) (string, error) {
@@ -540,16 +568,53 @@ func TestContractIsBroken(t *testing.T) {
 				return nil
 			}
 		}, "is refused with a permanent error, although it can be replaced later"},
+
+		"calls a lost answer a refusal": {"the record comes first", func(c *client) {
+			right := c.replace
+			c.replace = func(ctx ctx, r replacement) (string, error) {
+				id, err := right(ctx, r)
+				if ctx.Err() != nil {
+					return "", provider.Refused(ctx.Err())
+				}
+				return id, err
+			}
+		}, "made with Refused, although the host is installed"},
+		"says too early that the old host is down": {down, func(c *client) {
+			right := c.poll
+			c.poll = func(id string) (result, error) {
+				progress, err := right(id)
+				progress.OldHostDown = true
+				return progress, err
+			}
+		}, "while the old system runs"},
+		"never gives up": {end, func(c *client) {
+			right := c.poll
+			c.poll = func(id string) (result, error) {
+				progress, err := right(id)
+				if progress.State == provider.Failed {
+					progress.State = provider.Running
+				}
+				return progress, err
+			}
+		}, "has not failed within"},
+		"refuses the repair of a failed host": {end, func(c *client) {
+			right := c.judge
+			c.judge = func(r replacement) error {
+				if c.latest != nil && c.latest.failed {
+					return provider.Permanent(errors.New("the host has failed"))
+				}
+				return right(r)
+			}
+		}, "a bad image blocks its own repair"},
 	} {
 		covered[test.clause] = true
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			config := configure(newSite(), test.breaks)
-			if strings.Contains(test.words, "did not return") || strings.Contains(test.words, "returns only when") {
-				config.Timeout = 100 * time.Millisecond // it has to pass
-			}
-			s := newSuite(config)
+			s := newSuite(configure(newSite(), test.breaks))
 			for _, clause := range contract {
+				if clause.name == test.clause && timesOut.MatchString(test.words) {
+					s.Timeout = 100 * time.Millisecond // it has to pass
+				}
 				err := clause.check(t.Context(), s)
 				if clause.name == test.clause {
 					require.ErrorContains(t, err, test.words)

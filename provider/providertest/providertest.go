@@ -40,6 +40,12 @@ type Config struct {
 	OtherSpellings []string
 	// UnknownImage is an image that the provider refuses, since it does not have it.
 	UnknownImage string
+	// BrokenImage is an image that the provider accepts, and whose installation fails or
+	// hangs. The provider has to give it up within Timeout.
+	BrokenImage string
+	// System identifies the system that runs on the host now, for example by its boot ID. It
+	// returns "" if none runs.
+	System func() string
 	// Hold prevents installations from finishing until release is called.
 	Hold func() (release func())
 	// Disable brings the host into a state in which it cannot be installed, for example

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"unbounded-cloud.io/hostformat/provider"
@@ -36,10 +37,17 @@ func (s *suite) next() provider.Replacement {
 // request returns a request with a new key.
 func (s *suite) request(fence int64) provider.Replacement {
 	operation := s.run + "-" + rand.Text()
-	return provider.Replacement{
+	r := provider.Replacement{
 		Key: operation + "/" + s.Machine, Machine: s.Machine, ProviderID: s.ProviderID, Image: s.Image,
 		Format: "CloudInit", Operation: operation, Fence: fence, UserData: []byte("#cloud-config\n{}\n"),
 	}
+	return withTarget(r)
+}
+
+// withTarget fills in what providers for the first release read.
+func withTarget(r provider.Replacement) provider.Replacement {
+	r.Target = provider.Target{Key: r.Key, Machine: r.Machine, ProviderID: r.ProviderID} //nolint:staticcheck // as the controller does
+	return r
 }
 
 // accept calls Replace until it succeeds, as the controller does, each time with a new
@@ -74,17 +82,29 @@ func (s *suite) identify(r provider.Replacement, id string) error {
 
 // finish waits until an installation has succeeded.
 func (s *suite) finish(ctx context.Context, id string) error {
+	return s.await(ctx, id, provider.Succeeded, nil)
+}
+
+// await waits until an installation has a final state. judge, if set, checks each answer of Poll.
+func (s *suite) await(ctx context.Context, id string, want provider.State, judge func(provider.Progress) error) error {
 	return s.repeat(ctx, func() error {
 		progress, err := s.Open().Poll(ctx, id)
-		switch {
-		case err != nil:
+		if err != nil {
 			return fmt.Errorf("Poll of an accepted replacement: %w", err)
-		case progress.State == provider.Failed:
-			return provider.Permanent(fmt.Errorf("the installation failed: %s", progress.Message))
-		case progress.State != provider.Succeeded:
-			return fmt.Errorf("the installation has not succeeded within %s: %s: %s", s.Timeout, progress.State, progress.Message)
 		}
-		return nil
+		if judge != nil {
+			if err := judge(progress); err != nil {
+				return provider.Permanent(err)
+			}
+		}
+		switch progress.State {
+		case want:
+			return nil
+		case provider.Failed, provider.Succeeded:
+			return provider.Permanent(fmt.Errorf("the installation %s: %s", strings.ToLower(string(progress.State)), progress.Message))
+		default:
+			return fmt.Errorf("the installation has not %s within %s: %s: %s", strings.ToLower(string(want)), s.Timeout, progress.State, progress.Message)
+		}
 	})
 }
 
@@ -97,18 +117,35 @@ func (s *suite) install(ctx context.Context, r provider.Replacement) error {
 	return s.finish(ctx, id)
 }
 
+// checks reports whether the provider has the method Check.
+func (s *suite) checks() bool {
+	_, ok := provider.AsChecker(s.Open())
+	return ok
+}
+
+// check calls Check of a new client. Without this method, a provider refuses nothing early.
+func (s *suite) check(ctx context.Context, r provider.Replacement) error {
+	if client, ok := provider.AsChecker(s.Open()); ok {
+		return client.Check(ctx, r)
+	}
+	return nil
+}
+
+var errAccepted = errors.New("Replace accepts it")
+
 // refuse returns the error with which Replace refuses a request. The other error says what is
 // wrong: Replace accepts the request, Check does not return the same kind of error, or the
 // host is installed all the same.
 func (s *suite) refuse(ctx context.Context, r provider.Replacement) (refusal, wrong error) {
 	before := s.Installations()
-	early := s.Open().Check(ctx, r)
+	early := s.check(ctx, r)
 	_, refusal = s.Open().Replace(ctx, r)
 	switch {
 	case refusal == nil:
-		return nil, errors.New("Replace accepts it")
+		return nil, errAccepted
 	case s.Installations() != before:
 		return nil, fmt.Errorf("Replace returns an error, but installs the host: %w", refusal)
+	case !s.checks():
 	case early == nil:
 		return nil, fmt.Errorf("Check accepts what Replace refuses, so the pods of the host would be evicted for nothing. Replace says: %w", refusal)
 	case provider.IsPermanent(early) != provider.IsPermanent(refusal):
