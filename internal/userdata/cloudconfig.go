@@ -2,15 +2,11 @@ package userdata
 
 import (
 	"bytes"
-	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"regexp"
+	"sort"
 	"strings"
-	"time"
-
-	"go.yaml.in/yaml/v3"
+	"unicode"
 
 	"unbounded-cloud.io/hostformat/internal/resolve"
 	"unbounded-cloud.io/hostformat/provider"
@@ -24,13 +20,13 @@ const header = "#cloud-config"
 
 func hasHeader(text []byte) bool {
 	line, _, _ := bytes.Cut(text, []byte("\n"))
-	return string(bytes.TrimRight(line, " \t\r")) == header
+	return string(bytes.TrimRightFunc(line, unicode.IsSpace)) == header
 }
 
 // check reports why cloud-init would not apply a text, or only a part of it. The host gets
 // the text itself: Go and Python read values such as y, 0089 and 12e4 differently, so
 // nothing may parse the text and write it again.
-func check(text []byte) resolve.Fault {
+func (t *Template) check(text []byte) resolve.Fault {
 	if len(text) > provider.MaxUserDataBytes {
 		return resolve.Faultf(resolve.UserDataTooLarge, "the user data has %d bytes, and a host gets at most %d; shorten the template", len(text), provider.MaxUserDataBytes)
 	}
@@ -40,75 +36,68 @@ func check(text []byte) resolve.Fault {
 	if at := noValue.FindIndex(text); at != nil {
 		return resolve.Faultf(resolve.InvalidUserData, "the user data contains %s (line %d after rendering): the Machine lacks a field, or it is null; add it, or read it in {{with}}", text[at[0]:at[1]], 1+bytes.Count(text[:at[0]], []byte("\n")))
 	}
-	if err := read(text); err != nil {
-		return resolve.Faultf(resolve.InvalidUserData, "the user data is not a cloud-config%s: it must be one YAML mapping without duplicate keys; write values of Secrets and Machines with the function quote", lineOf(err))
+	m := t.read(string(text))
+	if m == nil {
+		return resolve.Fault{}
 	}
-	return resolve.Fault{}
+	m = t.blameSpace(string(text), m)
+	where := ""
+	if m.line > 0 {
+		where = fmt.Sprintf(" (line %d after rendering)", m.line)
+	}
+	return resolve.Faultf(resolve.InvalidUserData, "the user data is not a cloud-config%s: %s", where, m.rule)
 }
 
 // noValue matches what a template makes of a value that does not exist.
 var noValue = regexp.MustCompile("<no value>|<nil>")
 
-// read returns the error that cloud-init has when it loads a text. In a mapping with duplicate
-// keys, cloud-init uses only the last one, which is an error here.
-func read(text []byte) error {
-	var document yaml.Node
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	if err := decoder.Decode(&document); err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	if err := decoder.Decode(&yaml.Node{}); !errors.Is(err, io.EOF) {
-		return errors.New("there is a second document")
-	}
-	if err := document.Decode(&map[string]any{}); err != nil {
-		return err
-	}
-	return readValues(&document)
+// mistake is why cloud-init would not apply a text. It contains no values.
+type mistake struct {
+	line int // 0 if it is not known
+	rule string
 }
 
-// readValues returns an error for a value that Go takes for text, and that cloud-init refuses.
-func readValues(n *yaml.Node) error {
-	ownTag := strings.HasPrefix(n.Tag, "!") && !strings.HasPrefix(n.Tag, "!!")
-	if ownTag || n.Kind == yaml.ScalarNode && n.Style == 0 && impossible(n.Value) {
-		return fmt.Errorf("line %d: the value needs quotes", n.Line)
+func (t *Template) read(text string) *mistake {
+	root, m := parseYAML(text)
+	if m != nil {
+		return m
 	}
-	for i, child := range n.Content {
-		if n.Kind == yaml.MappingNode && i%2 == 0 {
-			continue // a key, such as <<
+	return keyChecker{t.source, strings.Split(text, "\n")}.mapping(root, topKeys)
+}
+
+// oddSpace matches a character that looks like a space, or like nothing.
+var oddSpace = regexp.MustCompile(`[\t\x{a0}\x{2000}-\x{200b}\x{202f}\x{3000}\x{feff}]`)
+
+// blameSpace names the cause of a mistake if it is a character that people cannot see. Most of
+// these characters are harmless, such as tabs in a script. The harmful one is the first that brings
+// the mistake back when all later ones are replaced by spaces.
+func (t *Template) blameSpace(text string, m *mistake) *mistake {
+	odd := oddSpace.FindAllStringIndex(text, -1)
+	keepUntil := func(end int) *mistake { return t.read(text[:end] + oddSpace.ReplaceAllString(text[end:], " ")) }
+	without := keepUntil(0)
+	first := sort.Search(len(odd), func(i int) bool {
+		with := keepUntil(odd[i][1])
+		return with != nil && (without == nil || *with != *without)
+	})
+	for i, at := range odd {
+		before := text[:at[0]]
+		line := 1 + strings.Count(before, "\n")
+		// One space does not repair the indentation of a line that begins with a tab.
+		if i == first || strings.HasSuffix(before, "\n") && line >= m.line {
+			return &mistake{line, "cloud-init does not take " + spaceName(text[at[0]:at[1]]) + " for a space; type spaces instead, or put the value in quotes"}
 		}
-		if err := readValues(child); err != nil {
-			return err
-		}
 	}
-	return nil
+	return m
 }
 
-var (
-	operator  = regexp.MustCompile(`^(=|<<|[-+]?0[bx]_+)$`)
-	timestamp = regexp.MustCompile(`^(?:(\d{4}-\d\d-\d\d)|(\d{4}-\d\d?-\d\d?)(?:[Tt]|[ \t]+)(\d\d?:\d\d:\d\d)(?:\.\d*)?(?:[ \t]*(?:Z|[-+]\d\d?(?::\d\d)?))?)$`)
-)
-
-// impossible reports whether a text without quotes is an operator, a number without digits or a
-// date that does not exist, in YAML 1.1.
-func impossible(text string) bool {
-	if at := timestamp.FindStringSubmatch(text); at != nil {
-		_, err := time.Parse("2006-1-2 15:4:5", at[1]+at[2]+" "+cmp.Or(at[3], "0:0:0"))
-		return err != nil
+func spaceName(space string) string {
+	switch space {
+	case "\t":
+		return "a tab"
+	case "\u00a0":
+		return "a no-break space (U+00A0)"
 	}
-	return operator.MatchString(text)
-}
-
-// errorLine finds the line in an error of the YAML library.
-var errorLine = regexp.MustCompile(`^[A-Za-z: \n]*line ([0-9]+):`)
-
-// lineOf returns where an error is. The rest of the error is not used, since it can quote
-// the value of a Secret.
-func lineOf(err error) string {
-	found := errorLine.FindStringSubmatch(err.Error())
-	if found == nil {
-		return ""
-	}
-	return fmt.Sprintf(" (line %s after rendering)", found[1])
+	return fmt.Sprintf("the invisible character %U", []rune(space)[0])
 }
 
 // agentConfig returns an item of write_files in flow style, which fits any indentation. The

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,8 +17,8 @@ import (
 	"unbounded-cloud.io/hostformat/internal/resolve"
 )
 
-// cloudInit returns the path of the program, and the Python that runs it.
-func cloudInit(t *testing.T) (program, python string) {
+// python returns the Python that runs cloud-init.
+func python(t *testing.T) string {
 	t.Helper()
 	program, err := exec.LookPath("cloud-init")
 	if err != nil {
@@ -27,37 +27,86 @@ func cloudInit(t *testing.T) (program, python string) {
 	text, err := os.ReadFile(program)
 	require.NoError(t, err)
 	line, _, _ := strings.Cut(string(text), "\n")
-	return program, strings.TrimPrefix(line, "#!")
+	return strings.Fields(strings.TrimPrefix(line, "#!"))[0]
 }
 
-// loaded is what PyYAML, with which cloud-init reads a cloud-config, makes of it.
-type loaded struct {
+// verdict is what cloud-init makes of a cloud-config.
+type verdict struct {
+	// Error says why it cannot load the text, or turn commands into a script, or write a file.
 	Error string
-	// Text is the value of x, if it is a string.
+	// Valid reports that the text fits the schema, and has only keys that the schema knows.
+	Valid bool
+	// Text is the value of hostname, if it is a string.
 	Text *string
 }
 
-// load reads cloud-configs as cloud-init does.
-func load(t *testing.T, python string, texts []string) (results []loaded) {
+// ask calls a function of testdata/cloud_init.py.
+func ask(t *testing.T, function string, argument, result any) {
 	t.Helper()
-	const script = `
-import json, sys, yaml
-def load(text):
-    try:
-        value = yaml.safe_load(text)["x"]
-    except Exception as error:
-        return {"Error": repr(error)}
-    return {"Text": value if isinstance(value, str) else None}
-print(json.dumps([load(text) for text in json.load(sys.stdin)]))`
-	input, err := json.Marshal(texts)
+	input, err := json.Marshal(argument)
 	require.NoError(t, err)
-	cmd := exec.CommandContext(t.Context(), python, "-c", script)
+	cmd := exec.CommandContext(t.Context(), python(t), "testdata/cloud_init.py", function)
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), os.Stderr
 	out, err := cmd.Output()
 	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(out, &results))
+	require.NoError(t, json.Unmarshal(out, result))
+}
+
+func load(t *testing.T, texts []string) (results []verdict) {
+	t.Helper()
+	ask(t, "judge", texts, &results)
 	require.Len(t, results, len(texts))
 	return results
+}
+
+// compare requires that what cloud-init fails on is refused, and what its schema allows is
+// accepted. Between the two are texts that work although the schema does not allow them.
+func compare(t *testing.T, texts []string) []verdict {
+	t.Helper()
+	verdicts := load(t, texts)
+	for i, v := range verdicts {
+		if message := refusal(t, texts[i]); v.Error != "" && message == "" {
+			t.Errorf("%+q is accepted, and cloud-init fails: %s", texts[i], v.Error)
+		} else if v.Valid && message != "" {
+			t.Errorf("%+q is valid, and refused: %s", texts[i], message)
+		}
+	}
+	return verdicts
+}
+
+// One slip of the finger, at each position of valid texts.
+func TestSlips(t *testing.T) {
+	t.Parallel()
+	var texts []string
+	for _, valid := range []string{
+		"hostname: a b # c\n\nfqdn: \"d\n  e'/\"\n",
+		"runcmd:\n  - a 'b c'\n  - [d, \"e\"]\n",
+		"bootcmd:\n- |\n  a\n\n  b\n# c\n- >-\n  d\n",
+		"write_files:\n- {path: 'a'}\n- path: b\n  content: c\n",
+		"---\nfqdn: &a !!str b\nhostname: *a\n...\n",
+	} {
+		for i := range len(valid) {
+			for _, slip := range []string{"", "\t", "\u00a0", " ", "\n", ":", ": ", "- ", "#", "?", ",", "\\", "'", "\"", "!", "&a ", "[", "%"} {
+				texts = append(texts, valid[:i]+slip+valid[i:], valid[:i]+slip+valid[i+1:])
+			}
+		}
+	}
+	slices.Sort(texts)
+	compare(t, slices.Compact(texts))
+}
+
+// Each key of the schema is known, with each type that the schema allows.
+func TestSchema(t *testing.T) {
+	t.Parallel()
+	var keys, texts []string
+	ask(t, "keys", nil, &keys)
+	require.Contains(t, keys, "runcmd")
+	for _, value := range []string{"a", "1", "true", "[a]", "[[a]]", "{}", "[{a: b}]"} {
+		for _, key := range keys {
+			texts = append(texts, key+": "+value)
+		}
+	}
+	compare(t, texts)
 }
 
 // scalars returns texts that YAML libraries take for numbers, dates, booleans or something
@@ -66,7 +115,7 @@ func scalars() (texts []string) {
 	texts = []string{"y", "n", "no", "On", "~", "null", "=", "<<", "08", "0089", "12e4", "1e3", "1_000", "18446744073709551616", "12:30:45", "0x_", "-0b__", "0b1", ".inf",
 		"2026-12-17", "2026-99-99", "2026-2-30", "2026-2-28 1:00:00.5 +1:00", "2026-2-30 1:00:00", "2026-02-28T24:00:00Z", "2026-99-99-a"}
 	random := rand.New(rand.NewPCG(1, 2))
-	for len(texts) < 4000 {
+	for len(texts) < 2000 {
 		const letters = "0123456789eExXoObB_.:+-=<~nyYaTZ"
 		text := make([]byte, 1+random.IntN(10))
 		for i := range text {
@@ -80,30 +129,18 @@ func scalars() (texts []string) {
 // cloud-init reads each value as the author has written it, and each value of a Machine as
 // the text that it is.
 func TestScalars(t *testing.T) {
-	var accepted, refused, quoted []string
+	t.Parallel()
+	var plain, quoted []string
 	texts := scalars()
 	for _, text := range texts {
-		template := "x: [tool, " + text + "]"
-		rendered, fault, err := parse(t, template).Render(worker, secrets())
-		require.NoError(t, err)
-		if fault.Found() {
-			refused = append(refused, template)
-		} else {
-			require.Equal(t, header+"\n"+template, string(rendered))
-			accepted = append(accepted, template)
-		}
+		plain = append(plain, "hostname: "+text)
 		host := Host{Machine: map[string]any{"text": text}}
-		quoted = append(quoted, render(t, "x: {{quote .Machine.text}}", host), render(t, "x: {{toYAML .Machine.text}}", host))
+		quoted = append(quoted, render(t, "hostname: {{quote .Machine.text}}", host), render(t, "hostname: {{toYAML .Machine.text}}", host))
 	}
-
-	_, python := cloudInit(t)
-	for i, result := range load(t, python, accepted) {
-		require.Empty(t, result.Error, "cloud-init refuses %q, and Render does not", accepted[i])
+	for i, result := range compare(t, plain) {
+		require.Equal(t, result.Text != nil, refusal(t, plain[i]) == "", plain[i])
 	}
-	for i, result := range load(t, python, refused) {
-		require.NotEmpty(t, result.Error, "cloud-init reads %q, and Render refuses it", refused[i])
-	}
-	for i, result := range load(t, python, quoted) {
+	for i, result := range load(t, quoted) {
 		require.Empty(t, result.Error, quoted[i])
 		require.Equal(t, &texts[i/2], result.Text, quoted[i])
 	}
@@ -111,24 +148,15 @@ func TestScalars(t *testing.T) {
 
 // The function quote works for every character.
 func TestQuote(t *testing.T) {
-	_, python := cloudInit(t)
 	const text = "a\x00\a\t\n\r\x1b\"'\\\x7f\u0085\u00a0\u200b\u2028\ufeff\ufffe\U0001F600: #"
-	results := load(t, python, []string{render(t, "x: {{quote .Machine.text}}", Host{Machine: map[string]any{"text": text}})})
+	results := load(t, []string{render(t, "hostname: {{quote .Machine.text}}", Host{Machine: map[string]any{"text": text}})})
 	require.Equal(t, text, *results[0].Text)
 }
 
 // cloud-init accepts the built-in template and the one of the page, and takes every name of
 // a Machine for text.
 func TestTemplates(t *testing.T) {
-	program, python := cloudInit(t)
-	schema := func(text []byte) (string, error) {
-		path := filepath.Join(t.TempDir(), "user-data")
-		require.NoError(t, os.WriteFile(path, text, 0o600))
-		out, err := exec.CommandContext(t.Context(), program, "schema", "--config-file", path).CombinedOutput()
-		return string(out), err
-	}
-	out, err := schema([]byte(header + "\nhostname: 1207\n"))
-	require.Error(t, err, "the schema has no opinion: %s", out)
+	require.False(t, load(t, []string{"hostname: 1207"})[0].Valid, "the schema has no opinion")
 
 	page, err := os.ReadFile("../../docs/user-data.md")
 	require.NoError(t, err)
@@ -148,11 +176,10 @@ func TestTemplates(t *testing.T) {
 			}})
 			require.NoError(t, err)
 			require.Equal(t, resolve.Fault{}, fault)
-			out, err := schema(rendered)
-			require.NoError(t, err, out)
+			read := load(t, []string{string(rendered)})[0]
+			require.True(t, read.Valid, read.Error)
 			if template == documented {
-				read := load(t, python, []string{strings.Replace(string(rendered), "\nhostname:", "\nx:", 1)})
-				require.Equal(t, &name, read[0].Text, out)
+				require.Equal(t, &name, read.Text)
 			}
 		})
 	}

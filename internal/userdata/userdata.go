@@ -5,14 +5,19 @@ package userdata
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"io"
 	"regexp"
 	"strings"
 	"text/template"
+	"unicode/utf8"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"unbounded-cloud.io/hostformat/internal/resolve"
 	"unbounded-cloud.io/hostformat/manifests/standalone"
@@ -22,7 +27,10 @@ import (
 var Default = standalone.UserData
 
 // Template renders the user data of hosts.
-type Template struct{ parsed *template.Template }
+type Template struct {
+	source string
+	parsed *template.Template
+}
 
 // Host is the data of a template, for the host that it is rendered for.
 type Host struct {
@@ -34,6 +42,12 @@ type Host struct {
 	Operation string
 }
 
+// Node returns the name of the Machine's Node: that of its nodeRef, or its own.
+func (h Host) Node() string {
+	node, _, _ := unstructured.NestedString(h.Machine, "spec", "kubernetes", "nodeRef", "name")
+	return cmp.Or(node, nameOf(h.Machine))
+}
+
 // Secrets are those that a template may use.
 type Secrets struct {
 	// Namespace is where they are. If empty, there are none.
@@ -42,8 +56,19 @@ type Secrets struct {
 	Read func(name string) (*corev1.Secret, error)
 }
 
-// Parse reads a template. The error says which line is wrong.
+// Parse reads a template in UTF-8, or in UTF-16 with a byte order mark. The error says which line
+// is wrong.
 func Parse(text string) (*Template, error) {
+	// cloud-init ignores user data that begins with a byte order mark.
+	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), text)
+	if err != nil {
+		return nil, fmt.Errorf("the user data template cannot be decoded: %w", err)
+	}
+	for i, line := range strings.Split(text, "\n") {
+		if !utf8.ValidString(line) || strings.ContainsRune(line, 0) {
+			return nil, fmt.Errorf("the user data template is not UTF-8 text in line %d; save it as UTF-8", i+1)
+		}
+	}
 	parsed, err := template.New("user-data").Option("missingkey=error").Funcs(functions).Parse(text)
 	if err != nil {
 		return nil, fmt.Errorf("the user data template cannot be parsed: %w", err)
@@ -51,7 +76,7 @@ func Parse(text string) (*Template, error) {
 	if !hasHeader([]byte(text)) {
 		return nil, fmt.Errorf("the user data template is not a cloud-config: its first line must be %s", header)
 	}
-	return &Template{parsed}, nil
+	return &Template{text, parsed}, nil
 }
 
 // Render returns the user data of a host, a cloud-config that can contain values of Secrets.
@@ -89,7 +114,7 @@ func (t *Template) Render(host Host, secrets Secrets) ([]byte, resolve.Fault, er
 	if len(missing) > 0 {
 		return nil, resolve.Faultf(resolve.InvalidUserData, "the user data cannot be rendered: %s", strings.Join(missing, "; ")), nil
 	}
-	if fault := check(text.Bytes()); fault.Found() {
+	if fault := t.check(text.Bytes()); fault.Found() {
 		return nil, fault, nil
 	}
 	return text.Bytes(), resolve.Fault{}, nil

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
@@ -76,19 +78,20 @@ func render(t *testing.T, text string, host Host) string {
 func TestRender(t *testing.T) {
 	for name, test := range map[string]struct{ text, want string }{
 		"fields":         {`hostname: {{.Machine.metadata.name}}-{{.Machine.metadata.labels.rack}}`, `hostname: worker-1-7`},
+		"the Node":       {`hostname: {{.Node}}`, `hostname: worker-1`},
 		"nothing":        {"", ""},
-		"merged keys":    {"a: &a {x: 1, y: 2}\nb: {<<: *a, x: 2}", "a: &a {x: 1, y: 2}\nb: {<<: *a, x: 2}"},
-		"the pair":       {`x: {{.Image}} {{.Format}} {{.Operation}}`, `x: img-a CloudInit swap-1`},
-		"secret":         {`x: {{secret "join-worker-1" "token"}}`, `x: ` + token},
-		"built name":     {`x: {{secret (print "join-" .Machine.metadata.name) "token"}}`, `x: ` + token},
-		"shared secret":  {`x: {{secret "registry" "password" | base64}}`, `x: ZjAwZGZlZWQ=`},
-		"binary secret":  {`x: {{secret "registry" "binary" | base64}}`, `x: ZjAwZGZlZWT/`},
-		"quote":          {`x: {{secret "yaml" "colon" | quote}}`, `x: "` + token + `: a: b"`},
-		"quote a line":   {`x: {{secret "yaml" "key" | quote}}`, `x: "runcmd: x\n` + token + `: 1\n` + token + `: 2"`},
-		"quote a number": {`x: {{quote 7}}`, `x: "7"`},
-		"indent":         {"x: |\n{{secret \"yaml\" \"key\" | indent 2}}", "x: |\n  runcmd: x\n  " + token + ": 1\n  " + token + ": 2"},
-		"toYAML":         {"x: {{toYAML .Machine.spec.kubernetes}}", `x: {"taints":["gpu"],"version":"v1.37.2"}`},
-		"optional field": {`x: {{with index .Machine.metadata.labels "zone"}}{{.}}{{else}}none{{end}}`, `x: none`},
+		"merged keys":    {"a: &a {x: 1, y: 2}\napt: {<<: *a, x: 2}", "a: &a {x: 1, y: 2}\napt: {<<: *a, x: 2}"},
+		"the pair":       {`user: {{.Image}} {{.Format}} {{.Operation}}`, `user: img-a CloudInit swap-1`},
+		"secret":         {`user: {{secret "join-worker-1" "token"}}`, `user: ` + token},
+		"built name":     {`user: {{secret (print "join-" .Machine.metadata.name) "token"}}`, `user: ` + token},
+		"shared secret":  {`user: {{secret "registry" "password" | base64}}`, `user: ZjAwZGZlZWQ=`},
+		"binary secret":  {`user: {{secret "registry" "binary" | base64}}`, `user: ZjAwZGZlZWT/`},
+		"quote":          {`user: {{secret "yaml" "colon" | quote}}`, `user: "` + token + `: a: b"`},
+		"quote a line":   {`user: {{secret "yaml" "key" | quote}}`, `user: "runcmd: x\n` + token + `: 1\n` + token + `: 2"`},
+		"quote a number": {`user: {{quote 7}}`, `user: "7"`},
+		"indent":         {"user: |\n{{secret \"yaml\" \"key\" | indent 2}}", "user: |\n  runcmd: x\n  " + token + ": 1\n  " + token + ": 2"},
+		"toYAML":         {"user: {{toYAML .Machine.spec.kubernetes}}", `user: {"taints":["gpu"],"version":"v1.37.2"}`},
+		"optional field": {`user: {{with index .Machine.metadata.labels "zone"}}{{.}}{{else}}none{{end}}`, `user: none`},
 		"agentConfig":    {"write_files:\n    - {{agentConfig}}", "write_files:\n    - " + `{path: /etc/hostformat/agent.json, permissions: "0600", content: "{\"MachineName\": \"worker-1\"}\n"}`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -120,6 +123,7 @@ func TestFaults(t *testing.T) {
 		"tag":                {`x: {{secret "yaml" "tag"}}`, resolve.InvalidUserData, []string{notCloudConfig + " (line 2 after rendering)"}},
 		"alias like a line":  {`x: {{secret "yaml" "line"}}`, resolve.InvalidUserData, []string{notCloudConfig}},
 		"duplicate key":      {`{{secret "yaml" "key"}}`, resolve.InvalidUserData, []string{notCloudConfig + " (line 4 after rendering)", "without duplicate keys"}},
+		"unknown key":        {`{{secret "registry" "password"}}: x`, resolve.InvalidUserData, []string{"cloud-init ignores the key in this line"}},
 		"open quote":         {`x: {{secret "yaml" "quote"}}`, resolve.InvalidUserData, []string{notCloudConfig}},
 		"not a mapping":      {`{{secret "registry" "password"}}`, resolve.InvalidUserData, []string{notCloudConfig}},
 		"first line":         {`{{- secret "registry" "password"}}: x`, resolve.InvalidUserData, []string{notCloudConfig, "the first line must be #cloud-config"}},
@@ -182,6 +186,8 @@ func TestParse(t *testing.T) {
 	for text, words := range map[string]string{
 		header + "\nx: {{.Machine":          "user-data:2: unclosed action",
 		header + "\n" + `x: {{env "HOME"}}`: `function "env" not defined`,
+		header + "\n# caf\xe9":              "not UTF-8 text in line 2",
+		"#\x00c\x00":                        "not UTF-8 text in line 1",
 		"hostname: x":                       "its first line must be #cloud-config",
 		"\n" + header:                       "its first line must be #cloud-config",
 		header + "-archive\n- x":            "its first line must be #cloud-config",
@@ -207,4 +213,24 @@ func TestDefault(t *testing.T) {
 	require.Len(t, content.Files, 1)
 	require.Equal(t, AgentConfigPath, content.Files[0].Path)
 	require.JSONEq(t, `{"MachineName":"worker-1"}`, content.Files[0].Content)
+}
+
+func TestNode(t *testing.T) {
+	var host Host
+	require.NoError(t, yaml.Unmarshal([]byte("{metadata: {name: a}, spec: {kubernetes: {nodeRef: {name: b}}}}"), &host.Machine))
+	require.Equal(t, "hostname: b", render(t, "hostname: {{.Node}}", host))
+}
+
+// A host gets UTF-8 without a byte order mark, however the template was saved.
+func TestEncodings(t *testing.T) {
+	const text = header + "\r\nfinal_message: caf\u00e9 \U0001F600\r\n"
+	for _, saved := range []encoding.Encoding{unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM)} {
+		file, err := saved.NewEncoder().String(text)
+		require.NoError(t, err)
+		parsed, err := Parse(file)
+		require.NoError(t, err, saved)
+		rendered, fault, err := parsed.Render(worker, Secrets{})
+		require.NoError(t, err)
+		require.Equal(t, text, string(rendered), fault)
+	}
 }
