@@ -115,6 +115,7 @@ const (
 new: {url: "` + newURL + `", checksum: ` + digest + `, checksumType: sha256, format: qcow2}
 next: {url: "http://images.example.com/next.qcow2", checksum: ` + digest + `}
 bad: {url: "` + badURL + `", checksum: ` + digest + `}
+oci: {url: "oci://registry.example.com/os:v3"}
 live: {url: "http://images.example.com/live.iso", checksum: ` + digest + `, format: live-iso}
 `
 	interval = 5 * time.Millisecond

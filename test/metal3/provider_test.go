@@ -149,6 +149,23 @@ func TestReplace(t *testing.T) {
 	require.Len(t, s.secrets(t), 1, "the Secret of the first installation is deleted")
 }
 
+// An image in a registry has no checksum, not even that of the image before.
+func TestOCI(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.operate(t, Options{})
+	s.installed(t, worker)
+	p := s.open(t)
+	for i, image := range []string{"oci", ""} {
+		r := s.request(worker, image, int64(i+1))
+		require.NoError(t, p.Check(t.Context(), r))
+		id := accept(t, p, r)
+		require.Equal(t, succeeded, result(t, p, id))
+		url := "oci://registry.example.com/os:v3#hostformat-" + id[strings.LastIndex(id, "/")+1:]
+		require.Equal(t, map[string]any{"url": url}, s.get(t, worker).Object["spec"].(map[string]any)["image"])
+	}
+}
+
 // secrets returns the names of the Secrets with user data.
 func (s *site) secrets(t *testing.T) (names []string) {
 	t.Helper()
@@ -178,6 +195,7 @@ func TestRefusals(t *testing.T) {
 	}{
 		"paused":                     {change: paused, says: "is paused; ask who set the annotation baremetalhost.metal3.io/paused", permanent: true},
 		"detached":                   {change: `{"metadata":{"annotations":{"baremetalhost.metal3.io/detached":""}}}`, says: "is detached", permanent: true},
+		"kept off":                   {change: `{"metadata":{"annotations":{"reboot.metal3.io/fence":""}}}`, says: "is kept switched off; ask who set the annotation reboot.metal3.io/fence", permanent: true},
 		"detached by status":         {status: ready + `,"operationalStatus":"detached"`, says: "is detached", permanent: true},
 		"switched off":               {change: `{"spec":{"online":false}}`, says: "is switched off; ask who set spec.online", permanent: true},
 		"externally provisioned":     {change: `{"spec":{"externallyProvisioned":true}}`, says: "spec.externallyProvisioned", permanent: true},
@@ -229,6 +247,7 @@ func TestRefusals(t *testing.T) {
 			_, err := s.open(t).Replace(t.Context(), r)
 			require.ErrorContains(t, err, test.says)
 			require.NotContains(t, err.Error(), "remove", "the operator wipes a host that loses some of its fields")
+			require.Equal(t, !strings.Contains(test.change, "operation-fence"), provider.IsRefused(err), "unless the fence allows that it was accepted earlier")
 			require.Equal(t, test.permanent, provider.IsPermanent(err), "%v", err)
 			require.Equal(t, err, s.open(t).Check(t.Context(), r))
 			require.Equal(t, before, encode(t, s.get(t, host)))
@@ -307,6 +326,7 @@ func TestUserDataIsThatOfTheAttempt(t *testing.T) {
 				return test.gate
 			}).Replace(t.Context(), r)
 			require.ErrorContains(t, err, "connection lost")
+			require.False(t, provider.IsRefused(err))
 			require.False(t, provider.IsPermanent(err))
 			r.UserData = []byte("#cloud-config\n{second: 2}\n")
 			id := accept(t, s.open(t), r)

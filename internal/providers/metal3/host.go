@@ -6,6 +6,8 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -35,6 +37,8 @@ const (
 const (
 	pausedAnnotation   = "baremetalhost.metal3.io/paused"
 	detachedAnnotation = "baremetalhost.metal3.io/detached"
+	// With a key after this prefix, the operator keeps a host off. Without one, it reboots it once.
+	rebootPrefix = "reboot.metal3.io/"
 )
 
 // provisioningError is the type of error that a host has if its image cannot be installed.
@@ -46,6 +50,7 @@ type host struct {
 	Spec     struct {
 		Online                bool                   `json:"online"`
 		ExternallyProvisioned bool                   `json:"externallyProvisioned"`
+		AutomatedCleaningMode string                 `json:"automatedCleaningMode"`
 		Image                 image                  `json:"image"`
 		UserData              corev1.SecretReference `json:"userData"`
 		ConsumerRef           corev1.ObjectReference `json:"consumerRef"`
@@ -77,7 +82,7 @@ func parseProviderID(id string) (namespace, name string, err error) {
 		right = "metal3://" + parts[0] + "/" + parts[1]
 	}
 	if id != right {
-		return "", "", provider.Permanent(fmt.Errorf("spec.host.external.providerID: %q: must be %s; correct the Machine, and create a new operation", id, right))
+		return "", "", refusedForGood(fmt.Errorf("spec.host.external.providerID: %q: must be %s; correct the Machine, and create a new operation", id, right))
 	}
 	return parts[0], parts[1], nil
 }
@@ -100,12 +105,11 @@ func (h *host) latest() string {
 // installation and the image that starts it cannot come apart.
 func (h *host) change(r provider.Replacement, image *image, secret string) map[string]any {
 	installation := installationOf(r.Key)
-	spec := map[string]any{"url": image.URL + fragment + installation, "checksum": image.Checksum, "checksumType": nil, "format": nil}
-	if image.ChecksumType != "" {
-		spec["checksumType"] = image.ChecksumType
-	}
-	if image.Format != "" {
-		spec["format"] = image.Format
+	spec := map[string]any{"url": image.URL + fragment + installation, "checksum": image.Checksum, "checksumType": image.ChecksumType, "format": image.Format}
+	for field, value := range spec {
+		if value == "" {
+			spec[field] = nil // removes that of the image before
+		}
 	}
 	return map[string]any{
 		"metadata": map[string]any{
@@ -127,16 +131,26 @@ func (h *host) change(r provider.Replacement, image *image, secret string) map[s
 // refuse returns why the host cannot be replaced now. The error is permanent if somebody has to
 // change the host first. Otherwise, the cause passes by itself.
 func (h *host) refuse(r provider.Replacement) error {
-	state, status, operation := h.Status.Provisioning.State, h.Status.OperationalStatus, h.Metadata.Annotations[nameAnnotation]
-	permanent := func(reason string) error {
-		return provider.Permanent(fmt.Errorf("%s %s%s", h, reason, thenAgain))
-	}
+	// Only a lower fence on the host proves that the request has not been accepted earlier.
 	fence, err := strconv.ParseInt(cmp.Or(h.Metadata.Annotations[fenceAnnotation], "0"), 10, 64)
 	switch {
 	case err != nil:
-		return permanent("has an invalid annotation; correct " + fenceAnnotation)
+		return provider.Permanent(fmt.Errorf("%s has an invalid annotation; correct %s%s", h, fenceAnnotation, thenAgain))
 	case r.Fence <= fence:
-		return provider.Permanent(fmt.Errorf("%s was replaced for the later operation %q", h, operation))
+		return provider.Permanent(fmt.Errorf("%s was replaced for the later operation %q", h, h.Metadata.Annotations[nameAnnotation]))
+	}
+	if err := h.notReady(r); err != nil {
+		return provider.Refused(err)
+	}
+	return nil
+}
+
+func refusedForGood(err error) error { return provider.Refused(provider.Permanent(err)) }
+
+// notReady returns why the operator would not start an installation now.
+func (h *host) notReady(r provider.Replacement) error {
+	state, status, operation := h.Status.Provisioning.State, h.Status.OperationalStatus, h.Metadata.Annotations[nameAnnotation]
+	switch {
 	case h.unsuitable(r.Machine) != "":
 		return provider.Permanent(fmt.Errorf("%s %s", h, h.unsuitable(r.Machine)))
 	case h.latest() != "" && h.failed():
@@ -153,7 +167,7 @@ func (h *host) refuse(r provider.Replacement) error {
 	case "", "registering", "inspecting", "match profile", "preparing": // will be available
 		return fmt.Errorf("%s is not available yet; its state is %q", h, state)
 	}
-	return permanent("is " + state + "; wait until it is provisioned or available")
+	return provider.Permanent(fmt.Errorf("%s is %s; wait until it is provisioned or available%s", h, state, thenAgain))
 }
 
 const thenAgain = "; then create a new operation"
@@ -196,6 +210,11 @@ func (h *host) obstacle() string {
 	case !h.Spec.Online:
 		return "is switched off; ask who set spec.online to false whether the host may run"
 	}
+	for _, annotation := range slices.Sorted(maps.Keys(h.Metadata.Annotations)) {
+		if strings.HasPrefix(annotation, rebootPrefix) {
+			return "is kept switched off; " + askOwner(annotation)
+		}
+	}
 	return ""
 }
 
@@ -204,15 +223,28 @@ func askOwner(annotation string) string {
 	return "ask who set the annotation " + annotation + " to finish their work"
 }
 
-// failed reports whether the last attempt to install the image of the host has failed. Since
-// v0.14, the operator gives up after some attempts, and the host is available.
+// failed reports whether the last attempt to install the image of the host has failed, and the next
+// one has not begun. The operator does not abort an attempt for a new image.
 func (h *host) failed() bool {
-	return h.Status.ErrorType == provisioningError && (h.Status.Provisioning.State == "provisioning" || h.gaveUp())
+	switch p := h.Status.Provisioning; p.State {
+	case "provisioning":
+		return h.Status.ErrorType == provisioningError
+	case "deprovisioning": // the error is cleared by now, but there is no installed image to remove
+		return p.Image.URL == ""
+	}
+	return h.gaveUp()
 }
 
+// gaveUp reports whether the operator has reached its limit of attempts, which it has since v0.14.
 func (h *host) gaveUp() bool {
 	// The status of the image before stays until the operator has seen the new one.
 	return h.Status.ErrorType == provisioningError && h.Status.Provisioning.State == "available" && h.Status.LastAttemptedImage.URL == h.Spec.Image.URL
+}
+
+// wiped reports whether the old system is certain to be gone. It may still run while the host is
+// deprovisioning, and can boot again from disks that were not cleaned.
+func (h *host) wiped() bool {
+	return h.Spec.AutomatedCleaningMode != "disabled" && slices.Contains([]string{"available", "ready", "provisioning"}, h.Status.Provisioning.State)
 }
 
 // progress returns the progress of an installation.
@@ -236,9 +268,9 @@ func (h *host) progress(installation string) provider.Progress {
 	case h.obstacle() != "":
 		return provider.Progress{State: provider.Running, Message: h.String() + " " + h.obstacle()}
 	case s.ErrorType != "":
-		return provider.Progress{State: provider.Running, Message: s.ErrorType + ": " + s.ErrorMessage} // the operator tries again
+		return provider.Progress{State: provider.Running, Message: s.ErrorType + ": " + s.ErrorMessage, OldHostDown: h.wiped()} // the operator tries again
 	default:
-		return provider.Progress{State: provider.Running, Message: "the host is " + s.Provisioning.State}
+		return provider.Progress{State: provider.Running, Message: "the host is " + s.Provisioning.State, OldHostDown: h.wiped()}
 	}
 	return provider.Progress{State: provider.Failed, Message: h.String() + " " + message}
 }

@@ -36,6 +36,8 @@ func TestProgress(t *testing.T) {
 		"paused":                    {"metadata: {annotations: {baremetalhost.metal3.io/paused: ''}}\n" + status("status: {provisioning: {state: available}}"), provider.Running, "is paused"},
 		"detached":                  {status("status: {operationalStatus: detached}"), provider.Running, "is detached"},
 		"switched off":              {"spec: {online: false, image: {url: '" + ours + "'}}", provider.Running, "is switched off"},
+		"kept off":                  {"metadata: {annotations: {reboot.metal3.io/fence: ''}}\n" + status(""), provider.Running, "is kept switched off"},
+		"rebooted once":             {"metadata: {annotations: {reboot.metal3.io: ''}}\n" + status(""), provider.Running, "the host is"},
 		"without a label":           {status(""), provider.Running, ""},
 		"with the label of another": {"metadata: {labels: {hostformat.unbounded-cloud.io/operation: other}}\n" + status(installed), provider.Failed, "was taken over"},
 		"another image":             {"spec: {image: {url: '" + before + "'}}\n" + installed, provider.Failed, "somebody changed spec.image"},
@@ -48,6 +50,45 @@ func TestProgress(t *testing.T) {
 			require.Equal(t, test.state, progress.State, progress.Message)
 			require.Contains(t, progress.Message, test.says)
 		})
+	}
+}
+
+// installing returns a host that has got our image.
+func installing(state string) *host {
+	h := &host{}
+	h.Metadata.Annotations = map[string]string{fenceAnnotation: "1"}
+	h.Spec.Online, h.Spec.Image.URL, h.Status.Provisioning.State = true, ours, state
+	return h
+}
+
+func TestOldHostDown(t *testing.T) {
+	for state, down := range map[string]bool{"provisioned": false, "registering": false, "deprovisioning": false, "available": true, "provisioning": true} {
+		h := installing(state)
+		require.Equal(t, down, h.progress("5eed").OldHostDown, state)
+		h.Spec.AutomatedCleaningMode = "disabled"
+		require.False(t, h.progress("5eed").OldHostDown, "%s, with the old system on the disk", state)
+	}
+}
+
+// A higher fence takes over between two attempts of the operator, and never during one.
+func TestHigherFence(t *testing.T) {
+	for name, test := range map[string]struct {
+		state, installed, errorType string
+		takesOver                   bool
+	}{
+		"the old image is removed": {state: "deprovisioning", installed: before},
+		"an attempt runs":          {state: "provisioning"},
+		"it has failed":            {state: "provisioning", errorType: provisioningError, takesOver: true},
+		"the operator cleans up":   {state: "deprovisioning", takesOver: true},
+	} {
+		h := installing(test.state)
+		h.Status.Provisioning.Image.URL, h.Status.ErrorType = test.installed, test.errorType
+		if err := h.refuse(provider.Replacement{Fence: 2}); test.takesOver {
+			require.NoError(t, err, name)
+		} else {
+			require.ErrorContains(t, err, "is being installed", name)
+		}
+		require.ErrorContains(t, h.refuse(provider.Replacement{Fence: 1}), "the later operation", name)
 	}
 }
 
@@ -101,7 +142,9 @@ func TestImages(t *testing.T) {
 		url + "checksum: '" + sha256 + "  a'":               "must be a URL, or 32, 64 or 128 hexadecimal digits",
 		url + "format: raw":                                 `checksum: "": must be a URL`,
 		url + "format: live-iso, checksum: " + sha256:       `format: "live-iso": must be raw, qcow2, vdi or vmdk`,
-		"url: 'oci://registry.example.com/os'":              `url: "oci://registry.example.com/os": must begin with http:// or https://`,
+		"url: 'ftp://example.com/os'":                       `url: "ftp://example.com/os": must begin with http://, https:// or oci://REGISTRY/`,
+		"url: 'oci://os:v3'":                                "or oci://REGISTRY/",
+		"url: 'oci://example.com/os', checksum: " + sha256:  "checksum: may not be set for oci://",
 		url + "size: 5":                                     "line 1: field size not found",
 	} {
 		_, err := findImage("a: {"+entry+"}", "a")

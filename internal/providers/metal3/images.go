@@ -38,7 +38,7 @@ func findImage(list, name string) (*image, error) {
 		return nil, fmt.Errorf("image %q is not listed in %s", name, catalogueKey)
 	}
 	err := i.complete()
-	if err == nil && i.ChecksumType == "" {
+	if err == nil && i.ChecksumType == "" && i.Checksum != "" {
 		err = errors.New("checksumType is required, because the checksum is a URL")
 	}
 	if err != nil {
@@ -60,6 +60,7 @@ func (h *host) keepImage() (*image, error) {
 
 var (
 	webURL = regexp.MustCompile(`^https?://`)
+	ociURL = regexp.MustCompile(`^oci://[^/\s]+/\S+$`)
 	digest = regexp.MustCompile(`^[0-9A-Fa-f]+$`)
 )
 
@@ -69,14 +70,17 @@ var (
 func (i *image) complete() error {
 	lengths := map[int]string{32: "md5", 64: "sha256", 128: "sha512"}
 	types := []string{"", "auto", "md5", "sha256", "sha512"}
+	oci := ociURL.MatchString(i.URL)
 	switch {
-	case !webURL.MatchString(i.URL):
-		return fmt.Errorf("url: %q: must begin with http:// or https://", i.URL)
+	case !webURL.MatchString(i.URL) && !oci:
+		return fmt.Errorf("url: %q: must begin with http://, https:// or oci://REGISTRY/", i.URL)
 	case !slices.Contains([]string{"", "raw", "qcow2", "vdi", "vmdk"}, i.Format):
 		return fmt.Errorf("format: %q: must be raw, qcow2, vdi or vmdk", i.Format)
 	case !slices.Contains(types, i.ChecksumType):
 		return fmt.Errorf("checksumType: %q: must be auto, md5, sha256 or sha512", i.ChecksumType)
-	case webURL.MatchString(i.Checksum):
+	case oci && i.Checksum != "":
+		return errors.New("checksum: may not be set for oci://, because the registry has it; to pin the image, end the url with @sha256:DIGEST")
+	case oci, webURL.MatchString(i.Checksum):
 		return nil
 	}
 	found := lengths[len(i.Checksum)]

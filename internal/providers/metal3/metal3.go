@@ -130,7 +130,7 @@ func (p *Provider) image(ctx context.Context, h *host, name string) (*image, err
 	}
 	image, err := choose()
 	if err != nil {
-		return nil, provider.Permanent(fmt.Errorf("%s: %w; correct this, and create a new operation", where, err))
+		return nil, refusedForGood(fmt.Errorf("%s: %w; correct this, and create a new operation", where, err))
 	}
 	return image, nil
 }
@@ -189,7 +189,7 @@ func (p *Provider) write(ctx context.Context, h *host, r provider.Replacement, i
 	_, err = p.Client.Resource(hosts).Namespace(h.Metadata.Namespace).Patch(ctx, h.Metadata.Name, types.MergePatchType, change,
 		metav1.PatchOptions{FieldManager: "hostformat", FieldValidation: metav1.FieldValidationStrict, DryRun: dryRun})
 	if apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
-		return provider.Permanent(err)
+		return refusedForGood(err)
 	}
 	return err
 }
