@@ -10,8 +10,13 @@ export CGO_ENABLED := 0
 TOOL := go tool -modfile=go.tools.mod
 # Finds, downloads or builds the programs of the control plane. KUBERNETES is a minor version, such as 1.30.
 ASSETS = KUBEBUILDER_ASSETS="$$(go -C test run ./controlplane $(if $(KUBERNETES),-kubernetes=$(KUBERNETES)))"; export KUBEBUILDER_ASSETS
-# Builds a program of the module test, without a line for each download.
-program = go -C test build -o ../bin/$(1) ./$(1) 2> >(grep -v '^go: downloading' >&2)
+# Leaves out the line for each module that is downloaded.
+QUIET = 2> >(grep --line-buffered -v '^go: downloading' >&2)
+# go vet would analyse every dependency once more. It is part of make lint.
+TEST = test -json -vet=off -timeout 40m
+# Builds a program of the module test.
+program = go -C test build -ldflags="-s -w" -o ../bin/$(1) ./$(1) $(QUIET)
+COMPILING = echo "compiling, which takes a few minutes the first time" >&2
 
 help: ## List the targets.
 	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  make %-9s %s\n", $$1, $$2 }' Makefile
@@ -19,10 +24,13 @@ help: ## List the targets.
 ##@ Use it
 
 demo: ## Show the webhook and the controller at work on a local control plane.
-	@$(ASSETS); $(call program,demo); exec bin/demo
+	@$(ASSETS); $(COMPILING); $(call program,demo); exec bin/demo
 
-dev: ## Run a local cluster with the webhook until Ctrl-C. CRDS=DIR uses other CRDs.
-	@$(ASSETS); $(call program,dev); exec bin/dev -crds "$(CRDS)"
+dev: ## Run a local cluster until Ctrl-C. CRDS=DIR uses other CRDs, REQUIRE_FORMAT=1 forbids guessed formats.
+	@$(ASSETS); $(COMPILING); $(call program,dev); exec bin/dev -crds "$(CRDS)" $(if $(REQUIRE_FORMAT),-require-format=$(REQUIRE_FORMAT))
+
+demo-kind: ## Reinstall the workers of a kind cluster. Needs docker, kind and kubectl.
+	@test/kind/demo.sh
 
 build: ## Build the programs into bin/.
 	go build -ldflags="-s -w" -o bin/ ./cmd/...
@@ -31,13 +39,17 @@ image: ## Build the container image IMAGE with docker.
 	GOOS=linux go build -ldflags="-s -w" -o bin/image/webhook ./cmd/webhook
 	docker build -t $(or $(IMAGE),hostformat:latest) .
 
-release: ## Write what people install into dist/: make release VERSION=v1.2.3 IMAGE=registry.example.com/hostformat URL=https://…
-	@VERSION="$(VERSION)" IMAGE="$(IMAGE)" URL="$(URL)" release/build.sh
+release: ## Write what people install into dist/: make release VERSION=v1.2.3 IMAGE=registry.example.com/hostformat URL=https://… [PLATFORMS=linux/amd64]
+	@VERSION="$(VERSION)" IMAGE="$(IMAGE)" URL="$(URL)" PLATFORMS="$(PLATFORMS)" release/build.sh
 
 ##@ Change it
 
+# test/certmanager has no tests, and 450 dependencies that nothing else needs.
 test: ## Run all tests but the long ones, on a local control plane. Needs no cluster.
-	@$(ASSETS); unset KUBECONFIG; go test ./...; go -C example test ./...; go -C test test -timeout 40m ./...
+	@$(ASSETS); unset KUBECONFIG; $(call program,report); { \
+		status=0; for module in . example test; do \
+			go -C $$module $(TEST) $$(go -C $$module list -find ./... | grep -v /certmanager) || status=1; \
+		done; exit $$status; } $(QUIET) | bin/report
 
 generate: ## Generate deepcopy functions and CRDs.
 	@rm -f manifests/crds/unbounded-cloud.io_*.yaml
@@ -47,7 +59,7 @@ generate: ## Generate deepcopy functions and CRDs.
 lint: ## Run the linters. Their first build takes a few minutes.
 	go -C test tool actionlint -shellcheck= $(addprefix ../,$(wildcard .github/workflows/*.yml))
 	$(TOOL) golangci-lint run ./...
-	linter="$$($(TOOL) -n golangci-lint)"; cd test; "$$linter" run ./...
+	linter="$$($(TOOL) -n golangci-lint)"; (cd test; "$$linter" run ./...); cd example; "$$linter" run --enable-only=govet ./...
 
 verify: ## Check generated files, modules, lint and vulnerabilities.
 	@sums() { sha256sum api/*/* manifests/crds/*; }; before="$$(sums)"; $(MAKE) generate; \
@@ -61,9 +73,10 @@ verify: ## Check generated files, modules, lint and vulnerabilities.
 ##@ Prove it
 
 e2e: ## Run test/e2e in the cluster of KUBECONFIG or, without one, on a local control plane (KUBERNETES=1.30).
-	@$(ASSETS); $(if $(KUBERNETES),unset KUBECONFIG;) HOSTFORMAT_E2E_CLUSTER=1 go -C test test -count=1 -timeout 40m ./e2e
+	@$(ASSETS); $(if $(KUBERNETES),unset KUBECONFIG;) $(call program,report); \
+		HOSTFORMAT_E2E_CLUSTER=1 go -C test $(TEST) -count=1 ./e2e $(QUIET) | bin/report
 
-e2e-kind: ## Run the tests that need running pods on a kind cluster. Needs docker, kind and kubectl.
+e2e-kind: ## Run the tests that need running pods and real nodes on a kind cluster. Needs docker, kind and kubectl.
 	@$(MAKE) image IMAGE=hostformat:latest
 	@$(ASSETS); test/e2e/kind.sh
 
@@ -71,5 +84,5 @@ bench: ## Compare writes with and without the webhook (10 minutes; ROUNDS=20 tak
 	@$(ASSETS); $(call program,performance); GOGC=100 exec bin/performance -rounds="$(or $(ROUNDS),300)"
 
 proof: ## Run the long tests (an hour). docs/reliability.md has their results.
-	@$(ASSETS); unset KUBECONFIG; HOSTFORMAT_PROOF=1 go -C test test -p 1 -count=1 -timeout 3h -v ./e2e ./faults ./metal3 \
+	@$(ASSETS); unset KUBECONFIG; HOSTFORMAT_PROOF=1 go -C test test -vet=off -p 1 -count=1 -timeout 3h -v ./e2e ./faults ./metal3 \
 		| grep -a --line-buffered '^[a-z0-9]*: \|^ *--- FAIL\|^ok\|^FAIL'
