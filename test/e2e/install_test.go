@@ -78,7 +78,7 @@ func TestClusterIsGivenOnPurpose(t *testing.T) {
 	}
 }
 
-// Ten times: undone as README.md says, then installed as it says, with the
+// Several times: undone as README.md says, then installed as it says, with the
 // first bad object refused at once. Nothing that is stored is touched.
 func TestInstall(t *testing.T) {
 	i := newInstallation(t)
@@ -98,7 +98,8 @@ func TestInstall(t *testing.T) {
 	before, err := i.client.of("machines").List(t.Context(), metav1.ListOptions{})
 	require.NoError(t, err)
 	installed := last
-	for n := range 10 {
+	rounds := roundsOf(2, 10)
+	for n := range rounds {
 		out := i.run(t, fromFolders(undo, installed))
 		require.NotContains(t, out, "customresourcedefinition")
 		left, err := i.client.cluster.Kubectl(t.Context(), nil, "get", "mutatingwebhookconfiguration,validatingwebhookconfiguration,clusterrole,clusterrolebinding,namespace", "-o", "name")
@@ -112,7 +113,7 @@ func TestInstall(t *testing.T) {
 		require.Equal(t, before.Items, after.Items)
 
 		installed = ways[n%len(ways)]
-		if n == 9 {
+		if n == rounds-1 {
 			installed = last
 		}
 		i.run(t, fromFolders(install, installed))
@@ -120,6 +121,19 @@ func TestInstall(t *testing.T) {
 		require.Error(t, err, "install %d: a bad object is refused at once", n)
 		require.Contains(t, out, "spec.machineSelector: Required value: must select by at least one label")
 	}
+}
+
+// The check of README.md waits until the API server reaches the webhook.
+func TestInstallCheckWaits(t *testing.T) {
+	t.Parallel()
+	const lateService = `kubectl() {
+		if mkdir asked 2> /dev/null; then echo 'failed calling webhook "a": connection refused'; else echo denied; fi >&2
+		return 1
+	}
+	`
+	out, err := shell(t, &local.Cluster{}, t.TempDir(), lateService+documented(t, "README.md", "## Install it", "sh", 1))
+	require.Error(t, err)
+	require.Equal(t, "denied\n", out)
 }
 
 // Applying again changes nothing and keeps the CA, in either way of applying;
@@ -226,7 +240,8 @@ func TestMissingCertificate(t *testing.T) {
 	}, podPatience, interval)
 	i.scale(t, certManager, "cert-manager", 1)
 	i.run(t, fromFolders(documented(t, "README.md", "## Install it", "sh", 0), "manifests/webhook-only"))
-	require.NoError(t, i.write(t.Context()), "in the same second")
+	out, _ := shell(t, i.client.cluster, root, documented(t, "README.md", "## Install it", "sh", 1))
+	require.Contains(t, out, "must select by at least one label")
 	for _, pod := range i.pods(t, webhookDeployment) {
 		require.Zero(t, pod.Status.ContainerStatuses[0].RestartCount)
 	}
