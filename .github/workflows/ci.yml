@@ -24,9 +24,13 @@ jobs:
           sudo apt-get install --yes --no-install-recommends cloud-init prometheus
           sudo service prometheus stop
       - run: .ci/run
-  kind:
+  versions:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        kubernetes: ["1.30", "1.31", "1.37"] # the oldest server, the oldest kubectl, and the newest of both
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -35,4 +39,4 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go*.sum"
-      - run: make e2e-kind
+      - run: make e2e KUBERNETES=${{ matrix.kubernetes }}

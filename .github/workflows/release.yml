@@ -5,9 +5,23 @@ on:
     tags: ["v*"]
 permissions:
   contents: read
-env:
-  IMAGE: ghcr.io/${{ github.repository }}
 jobs:
+  versions:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        kubernetes: ["1.30", "1.31", "1.32", "1.33", "1.34", "1.35", "1.36", "1.37"]
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version-file: go.mod
+          cache: false
+      - run: make e2e KUBERNETES=${{ matrix.kubernetes }}
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -21,6 +35,8 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false
+      - name: Name the image, in lower case
+        run: echo "IMAGE=ghcr.io/$(tr "[:upper:]" "[:lower:]" <<< "$GITHUB_REPOSITORY")" >> "$GITHUB_ENV"
       - name: Build
         run: make release VERSION="$GITHUB_REF_NAME" IMAGE="$IMAGE" URL="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
       - name: Test what was built
@@ -30,7 +46,7 @@ jobs:
       - id: sums
         run: echo "sums=$(sha256sum < dist/SHA256SUMS)" >> "$GITHUB_OUTPUT"
   publish:
-    needs: test
+    needs: [versions, test]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
@@ -51,6 +67,8 @@ jobs:
         run: |
           awk -v version="## $GITHUB_REF_NAME" '/^## /{ on = $0 == version; next } on' CHANGELOG.md > notes.md
           grep -q . notes.md || { echo "CHANGELOG.md has no section for $GITHUB_REF_NAME"; exit 1; }
+      - name: Name the image, in lower case
+        run: echo "IMAGE=ghcr.io/$(tr "[:upper:]" "[:lower:]" <<< "$GITHUB_REPOSITORY")" >> "$GITHUB_ENV"
       - name: Build
         run: make release VERSION="$GITHUB_REF_NAME" IMAGE="$IMAGE" URL="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
       - name: Compare with what was tested
