@@ -37,6 +37,8 @@ controller:
   providers: []
   # The images that the provider Metal3 may install, as in images.yaml.
   metal3Images: {}
+  # Create versions from MachineConfigurations.
+  versions: true
   # The template of the user data. If it is empty, the controller uses the built-in one.
   userData: ""
   # More flags, such as --concurrent-provider-calls=20.

@@ -1,5 +1,5 @@
 {{- define "hostformat.userData" -}}
-{{ .Values.controller.userData | default (.Files.Get "files/user-data.yaml") }}
+{{ .Values.controller.userData | default (.Files.Get "_manifests/standalone/user-data.yaml") }}
 {{- end }}
 
 {{- /* The name depends on the content, so that each change restarts the controller. */}}
@@ -18,7 +18,9 @@ schema, the new one, and their path. */}}
 {{- $path := printf "%s.%s" $path $name }}
 {{- with dig "properties" $name "" $new }}
 {{- include "hostformat.lostFields" (list $field . $path) }}
-{{- else }} {{ $path }}{{ end }}
+{{- else }}
+{{- if not (include "hostformat.retiredFields" . | splitList " " | has $path) }} {{ $path }}{{ end }}
+{{- end }}
 {{- end }}
 {{- range $key := list "items" "additionalProperties" }}
 {{- $below := get $installed $key }}

@@ -1,7 +1,7 @@
 {{- /* An uninstallation keeps the CRDs: deleting one deletes every object of its kind. If a CRD
 lost a field, each write of an object would remove that field. */}}
 {{- if .Values.crds.install }}
-{{- range $file, $_ := .Files.Glob "files/unbounded-cloud.io_*.yaml" }}
+{{- range $file, $_ := .Files.Glob "_manifests/crds/unbounded-cloud.io_*.yaml" }}
 {{- $crd := $.Files.Get $file | fromYaml }}
 {{- $version := first $crd.spec.versions }}
 {{- range dig "spec" "versions" list (lookup $crd.apiVersion $crd.kind "" $crd.metadata.name) }}

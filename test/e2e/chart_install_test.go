@@ -177,6 +177,12 @@ func (i installation) removed(t *testing.T) {
 // values needs.
 func controlPlane(t *testing.T) *local.Cluster {
 	t.Helper()
+	cluster, _ := environment(t)
+	return cluster
+}
+
+func environment(t *testing.T) (*local.Cluster, *envtest.Environment) {
+	t.Helper()
 	logf.SetLogger(logr.Discard()) // as in local.Start
 	env := &envtest.Environment{
 		ControlPlaneStartTimeout: 3 * time.Minute,
@@ -184,6 +190,7 @@ func controlPlane(t *testing.T) *local.Cluster {
 		CRDDirectoryPaths:        []string{certManagerCRDs(t), "testdata/monitoring-crds.yaml"},
 		ErrorIfCRDPathMissing:    true,
 	}
+	env.ControlPlane.GetAPIServer().Configure().Set("enable-aggregator-routing", "true") // there is no kube-proxy
 	t.Cleanup(func() { assert.NoError(t, env.Stop()) })
 	_, err := env.Start()
 	require.NoError(t, err)
@@ -191,14 +198,14 @@ func controlPlane(t *testing.T) *local.Cluster {
 	require.NoError(t, os.WriteFile(kubeconfig, env.KubeConfig, 0o600))
 	cluster, err := local.Connect(t.Context(), kubeconfig)
 	require.NoError(t, err)
-	return cluster
+	return cluster, env
 }
 
 // earlier returns the folder of a chart whose CRD of Machines lacks a field.
 func (h helm) earlier(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(unpack(t, h.chart), "hostformat")
-	file := filepath.Join(dir, "files/unbounded-cloud.io_machines.yaml")
+	file := filepath.Join(dir, "_manifests/crds/unbounded-cloud.io_machines.yaml")
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	var crd unstructured.Unstructured

@@ -32,8 +32,7 @@ func newHelm(t *testing.T) helm {
 	defer building.Unlock()
 	dir := t.TempDir()
 	program := goCommand(t, "tool", "-modfile=go.tools.mod", "-n", "helm")
-	goCommand(t, "run", "./release", dir+"/hostformat")
-	goCommand(t, "tool", "-modfile=go.tools.mod", "helm", "package", dir+"/hostformat", "--version="+chartVersion[1:], "--app-version="+chartVersion, "--destination="+dir)
+	goCommand(t, "tool", "-modfile=go.tools.mod", "helm", "package", "chart", "--version="+chartVersion[1:], "--app-version="+chartVersion, "--destination="+dir)
 	return helm{"PATH=" + strings.Join([]string{filepath.Dir(program), os.Getenv("KUBEBUILDER_ASSETS"), os.Getenv("PATH")}, string(os.PathListSeparator)),
 		filepath.Join(dir, "hostformat-"+chartVersion[1:]+".tgz")}
 }
@@ -88,6 +87,11 @@ func TestChart(t *testing.T) {
 	out, err := shell(t, &local.Cluster{}, root, "helm template hostformat "+h.chart+" --kube-version 1.30.0 --set webhook.replica=3", h.path)
 	require.Error(t, err)
 	require.Contains(t, out, "additional properties 'replica' not allowed")
+
+	// An upgrade to a chart without objects would remove hostformat.
+	out, err = shell(t, &local.Cluster{}, unpack(t, h.chart), "rm -r hostformat/_manifests; helm template ./hostformat --kube-version 1.30.0", h.path)
+	require.Error(t, err)
+	require.Contains(t, out, "chart/_manifests must be a link to the folder manifests")
 }
 
 // leaves returns the names of the values in a file, such as webhook.replicas.

@@ -1,0 +1,2 @@
+webhook: {enforcement: warn-except-frozen}
+controller: {enabled: true, versions: false}
