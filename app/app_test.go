@@ -72,6 +72,14 @@ func TestCommandLine(t *testing.T) {
 	}
 }
 
+func TestFlagsOfFirstRelease(t *testing.T) {
+	var out bytes.Buffer
+	o, err := parse("webhook", []string{"--concurrent-operations=8", "--enforcement=warn-except-frozen"}, &out)
+	require.NoError(t, err)
+	require.Equal(t, enforceWarn, o.enforcement)
+	require.Contains(t, out.String(), "--concurrent-operations has been deprecated, it has no effect")
+}
+
 func TestControllersConfig(t *testing.T) {
 	o, err := parse("webhook", []string{"--webhook=false", "--controllers=*,machineconfiguration", "--kubeconfig", kubeconfig(t), "--leader-elect", "--leader-election-namespace=n"}, io.Discard)
 	require.NoError(t, err)
@@ -188,6 +196,8 @@ func TestRun(t *testing.T) {
 	}
 	require.EventuallyWithT(t, func(c *assert.CollectT) { get(c, "http://127.0.0.1:"+health+"/readyz") }, patience, interval)
 	get(t, "http://127.0.0.1:"+health+"/healthz")
+	get(t, "http://127.0.0.1:"+health+"/startz")
+	get(t, "http://127.0.0.1:"+health+"/readyz/webhook")
 	get(t, "http://127.0.0.1:"+profiles+"/debug/pprof/heap")
 	response, err := client.Post("https://127.0.0.1:"+port+admission.ValidatePath, "application/json",
 		strings.NewReader(`{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":"u","operation":"CREATE","kind":{"kind":"Machine"},"object":{"spec":{"host":{"provisioningFormat":"x"}}}}}`))

@@ -34,7 +34,6 @@ func (o *options) newManager(log logr.Logger) (ctrl.Manager, error) {
 		config = set.ManagerOptions()
 	}
 	config.Logger = log
-	config.HealthProbeBindAddress = o.healthAddress
 	config.PprofBindAddress = o.pprofAddress
 	// The API server calls webhooks in a cluster with HTTP/1.1. HTTP/2 would only help attackers.
 	http1 := func(c *tls.Config) { c.NextProtos = []string{"http/1.1"} }
@@ -53,13 +52,16 @@ func (o *options) newManager(log logr.Logger) (ctrl.Manager, error) {
 		return nil, err
 	}
 
-	errs := []error{mgr.AddHealthzCheck("ping", healthz.Ping)}
+	var errs []error
+	ready := map[string]healthz.Checker{}
 	if o.webhook {
 		admission.Rules{RequireFormat: o.requireFormat}.Register(mgr.GetWebhookServer(), o.enforcement == enforceWarn)
-		errs = append(errs, mgr.Add(certificate), mgr.AddReadyzCheck("webhook", mgr.GetWebhookServer().StartedChecker()))
+		errs = append(errs, mgr.Add(certificate))
+		ready["webhook"] = mgr.GetWebhookServer().StartedChecker()
 	} else { // next to the webhook, controllers that cannot work must not make it unavailable
-		errs = append(errs, mgr.AddReadyzCheck("controllers", set.Ready))
+		ready["controllers"] = set.Ready
 	}
+	errs = append(errs, mgr.Add(healthServer(o.healthAddress, ready)))
 	if set != nil {
 		errs = append(errs, set.AddTo(mgr))
 	}

@@ -79,7 +79,7 @@ func parse(name string, args []string, stdout io.Writer, providers ...Provider) 
 	}
 	flags.SetOutput(stdout)
 	flags.Usage = func() { fmt.Fprint(stdout, fmt.Sprintf(usage, name)+flags.FlagUsagesWrapped(100)) }
-	if err := flags.Parse(args); err != nil {
+	if err := o.parseWithLegacy(flags, args); err != nil {
 		return nil, err
 	}
 	if flags.NArg() > 0 {

@@ -18,6 +18,8 @@ import (
 // both. Therefore, the record and the installation are one step.
 type Rack struct{ URL, Token string }
 
+var _ provider.Checker = Rack{}
+
 // host is a host as the inventory returns it.
 type host struct {
 	ID    string `json:"id"`

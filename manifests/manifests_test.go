@@ -115,3 +115,19 @@ configMapGenerator:
 		})
 	}
 }
+
+func TestComponentsOfFirstRelease(t *testing.T) {
+	const standalone = "resources: [hostformat/manifests/standalone]\n"
+	plain, err := render(t, standalone)
+	require.NoError(t, err)
+	got, err := render(t, standalone+"components: [hostformat/manifests/versions]")
+	require.NoError(t, err)
+	require.Equal(t, plain, got)
+
+	got, err = render(t, standalone+"components: [hostformat/manifests/every-write]")
+	require.NoError(t, err)
+	for _, name := range []string{"MutatingWebhookConfiguration /hostformat", "ValidatingWebhookConfiguration /hostformat"} {
+		require.Contains(t, got[name], "clientConfig")
+		require.NotContains(t, got[name], "matchConditions")
+	}
+}

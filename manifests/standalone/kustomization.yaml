@@ -4,6 +4,8 @@ kind: Kustomization
 resources:
   - ../webhook-only
   - controller.yaml
+  - deletion.yaml
+  - legacy.yaml
   - networkpolicy.yaml
   - rbac.yaml
   - user-data-namespace.yaml

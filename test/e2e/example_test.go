@@ -162,6 +162,7 @@ func everythingReadable(t *testing.T, cluster *local.Cluster, metrics string) st
 	text, err := io.ReadAll(response.Body)
 	require.NoError(t, err)
 	require.Contains(t, string(text), "hostformat_")
+	require.NotContains(t, string(text), "hostformat_certificate_expiration", "a controller has no certificate that could expire")
 	return out + string(text)
 }
 
@@ -197,7 +198,7 @@ func TestUserDataIsIncomplete(t *testing.T) {
 	const planted = "f00dfeedcafe"
 	template := filepath.Join(t.TempDir(), "user-data.yaml")
 	require.NoError(t, os.WriteFile(template, []byte(
-		"#cloud-config\n"+`rack: {{.Machine.metadata.labels.rack | quote}}`+"\n"+`x: {{secret .Machine.metadata.annotations.secret "token"}}`+"\n"), 0o600))
+		"#cloud-config\n"+`hostname: {{.Machine.metadata.labels.rack | quote}}`+"\n"+`final_message: {{secret .Machine.metadata.annotations.secret "token"}}`+"\n"), 0o600))
 	applyPermissions(t, c, "standalone", "simulated")
 	kubeconfig, err := cluster.KubeconfigFor(t.TempDir(), "system:serviceaccount:hostformat-system:hostformat-controller")
 	require.NoError(t, err)
