@@ -10,6 +10,7 @@ tool (
 	github.com/google/go-licenses/v2
 	github.com/goreleaser/goreleaser/v2
 	github.com/regclient/regclient/cmd/regctl
+	golang.org/x/exp/cmd/apidiff
 	golang.org/x/vuln/cmd/govulncheck
 	helm.sh/helm/v4/cmd/helm
 	sigs.k8s.io/kustomize/kustomize/v5
