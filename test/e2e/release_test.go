@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"debug/elf"
 	"debug/macho"
@@ -30,9 +31,14 @@ import (
 var releaseFolder = flag.String("release", "", "absolute path of the `folder` that make release has written, to test it")
 
 // published is a release in a folder.
-type published struct{ dir, version string }
+type published struct {
+	dir, version string
+	// platforms are those of the plugin, such as linux_amd64. The other programs are only for Linux.
+	platforms, linux []string
+}
 
-// Each file of a release is used as people use it, without the checkout.
+// Each file of a release is used as people use it, without the checkout. PLATFORMS is that of
+// make release.
 func TestRelease(t *testing.T) {
 	needsLocal(t)
 	if *releaseFolder == "" {
@@ -41,7 +47,10 @@ func TestRelease(t *testing.T) {
 	images, err := filepath.Glob(filepath.Join(*releaseFolder, "hostformat-image_*.tar"))
 	require.NoError(t, err)
 	require.Len(t, images, 1)
-	r := published{*releaseFolder, strings.TrimSuffix(strings.TrimPrefix(filepath.Base(images[0]), "hostformat-image_"), ".tar")}
+	r := published{dir: *releaseFolder, version: strings.TrimSuffix(strings.TrimPrefix(filepath.Base(images[0]), "hostformat-image_"), ".tar")}
+	wanted := cmp.Or(os.Getenv("PLATFORMS"), "darwin/amd64 darwin/arm64 linux/amd64 linux/arm64 windows/amd64 windows/arm64")
+	r.platforms = strings.Fields(strings.NewReplacer("/", "_", ",", " ").Replace(wanted))
+	r.linux = slices.DeleteFunc(slices.Clone(r.platforms), func(p string) bool { return !strings.HasPrefix(p, "linux_") })
 	t.Run("checksums", r.testChecksums)
 	t.Run("programs", r.testPrograms)
 	t.Run("image", r.testImage)
@@ -82,8 +91,8 @@ func (r published) testChecksums(t *testing.T) {
 // with its licences and its bill of materials.
 func (r published) testPrograms(t *testing.T) {
 	for program, platforms := range map[string][]string{
-		"hostformat-agent":   {"linux_amd64", "linux_arm64"},
-		"kubectl-hostformat": {"darwin_amd64", "darwin_arm64", "linux_amd64", "linux_arm64", "windows_amd64", "windows_arm64"},
+		"hostformat-agent":   r.linux,
+		"kubectl-hostformat": r.platforms,
 	} {
 		for _, platform := range platforms {
 			dir := unpack(t, filepath.Join(r.dir, program+"_"+r.version+"_"+platform+".tar.gz"))
@@ -187,7 +196,7 @@ func (r published) testImage(t *testing.T) {
 	require.True(t, strings.HasSuffix(reference, "/hostformat:"+r.version), reference)
 	digest := layout.Manifests[0].Digest
 	read(digest, &index)
-	require.Len(t, index.Manifests, 2)
+	require.Len(t, index.Manifests, len(r.linux))
 	for _, d := range index.Manifests {
 		var image manifest
 		read(d.Digest, &image)
@@ -247,7 +256,7 @@ func (r published) testPlugin(t *testing.T) {
 	text = regexp.MustCompile(`uri: .*/`).ReplaceAll(text, []byte("uri: "+server.URL+"/"))
 	require.NoError(t, os.WriteFile(filepath.Join(programs, "hostformat.yaml"), text, 0o600))
 	out := r.use(t, "validate-krew-manifest -manifest "+programs+"/hostformat.yaml", path...)
-	require.Contains(t, out, "all 6 spec.platforms installed fine")
+	require.Contains(t, out, fmt.Sprintf("all %d spec.platforms installed fine", len(r.platforms)))
 
 	var manifest struct{ Spec struct{ Caveats string } }
 	require.NoError(t, yaml.Unmarshal(text, &manifest))
