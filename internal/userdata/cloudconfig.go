@@ -82,9 +82,13 @@ func (t *Template) blameSpace(text string, m *mistake) *mistake {
 	for i, at := range odd {
 		before := text[:at[0]]
 		line := 1 + strings.Count(before, "\n")
-		// One space does not repair the indentation of a line that begins with a tab.
-		if i == first || strings.HasSuffix(before, "\n") && line >= m.line {
-			return &mistake{line, "cloud-init does not take " + spaceName(text[at[0]:at[1]]) + " for a space; type spaces instead, or put the value in quotes"}
+		name := spaceName(text[at[0]:at[1]])
+		if i == first {
+			return &mistake{line, "cloud-init does not take " + name + " for a space; type spaces instead, or put the value in quotes"}
+		}
+		// One space does not repair an indentation, so here the character is only a suspect.
+		if first == len(odd) && m.rule == oneMapping && line >= m.line-1 && strings.HasSuffix(strings.TrimRight(before, " "), "\n") {
+			return &mistake{m.line, fmt.Sprintf("line %d is indented with %s, and YAML needs spaces; %s", line, name, m.rule)}
 		}
 	}
 	return m

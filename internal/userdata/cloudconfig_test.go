@@ -24,6 +24,8 @@ func TestMistakes(t *testing.T) {
 		"hostname: a\t":  "line 2 .* a tab",
 		"runcmd:\n\t- a": "line 3 .* a tab",
 		"write_files:\n  - path: a\n\tcontent: b":             "line 4 .* a tab",
+		"write_files:\n\t- path: a\n    content: b":           "line 3 .* a tab",
+		"write_files:\n  - path: a\n  \tcontent: b":           "line 4 .* a tab",
 		script + "- a\tb\n- 'c\td'":                           "line 6 .* a tab",
 		script + "hostname: 7":                                "line 6 .* hostname must be text",
 		"hostname:\u00a0a":                                    "line 2 .* a no-break space",

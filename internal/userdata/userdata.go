@@ -74,7 +74,7 @@ func Parse(text string) (*Template, error) {
 		return nil, fmt.Errorf("the user data template cannot be parsed: %w", err)
 	}
 	if !hasHeader([]byte(text)) {
-		return nil, fmt.Errorf("the user data template is not a cloud-config: its first line must be %s", header)
+		return nil, fmt.Errorf("the user data template is not a cloud-config: its first line must be %s, and end with LF or CRLF", header)
 	}
 	return &Template{text, parsed}, nil
 }

@@ -50,9 +50,11 @@ func parseYAML(text string) (*yaml.Node, *mistake) {
 // errorLine finds the line in an error of the YAML library.
 var errorLine = regexp.MustCompile(`^[A-Za-z: \n]*line ([0-9]+):`)
 
+const oneMapping = "it must be one YAML mapping without duplicate keys; write values of Secrets and Machines with the function quote"
+
 // notYAML keeps only the line of an error, since the rest can quote the value of a Secret.
 func notYAML(err error) *mistake {
-	m := &mistake{rule: "it must be one YAML mapping without duplicate keys; write values of Secrets and Machines with the function quote"}
+	m := &mistake{rule: oneMapping}
 	if found := errorLine.FindStringSubmatch(err.Error()); found != nil {
 		m.line, _ = strconv.Atoi(found[1])
 	}
