@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"unbounded-cloud.io/hostformat/test/local"
 )
@@ -159,10 +160,23 @@ func (a attempt) kubectl(t *testing.T, stdin []byte, args ...string) answer {
 	return a.kubectlWith(t, nil, stdin, args...)
 }
 
+// needsKubectl skips a test if kubectl is older than a version.
+func needsKubectl(t *testing.T, oldest string) {
+	t.Helper()
+	out, err := shell(t, &local.Cluster{}, root, "kubectl version --client")
+	require.NoError(t, err, out)
+	if version.MustParseGeneric(regexp.MustCompile(`v\d+\.\d+`).FindString(out)).LessThan(version.MustParseGeneric(oldest)) {
+		t.Skipf("needs kubectl %s or newer", oldest)
+	}
+}
+
 var warningLine = regexp.MustCompile(`(?m)^Warning: (.*)\n?`)
 
 func (a attempt) kubectlWith(t *testing.T, env []string, stdin []byte, args ...string) answer {
 	if a.sub() != "" {
+		if args[0] == "apply" {
+			needsKubectl(t, "1.32")
+		}
 		args = append(args, "--subresource="+a.sub())
 	}
 	if a.dryRun {
