@@ -75,7 +75,7 @@ programs() (
 rm -rf dist $work
 mkdir dist
 step "compiling the tools"
-build -o $work/tools/ ./release ./release/pack
+build -o $work/tools/ ./release/pack
 build -o $work/tools/ -modfile=go.tools.mod github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod \
 	github.com/google/go-licenses/v2 github.com/regclient/regclient/cmd/regctl sigs.k8s.io/kustomize/kustomize/v5
 
@@ -108,7 +108,9 @@ for overlay in crds webhook-only standalone agent monitoring; do
 done
 git archive --prefix=hostformat/ --output="dist/hostformat-manifests_$VERSION.tar.gz" HEAD manifests ':!*.go' ':!*_test.yaml'
 chart=$work/chart/hostformat
-release $chart
+mkdir $work/chart
+cp -RL chart $chart
+while read -r ignored; do find $chart -name "$ignored" -delete; done < chart/.helmignore
 sed "s|repository: hostformat$|repository: $image|; s|tag: \"\"$|tag: \"$tag\"|" chart/values.yaml > $chart/values.yaml
 sed "/^#/d; s/^version: .*/version: ${VERSION#v}/; s/^appVersion: .*/appVersion: $VERSION/" chart/Chart.yaml > $chart/Chart.yaml
 pack $work/chart > "dist/hostformat-${VERSION#v}.tgz"

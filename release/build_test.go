@@ -1,4 +1,5 @@
-package main
+// Package release has no code. Its tests run the script that builds a release.
+package release
 
 import (
 	"os"
