@@ -61,7 +61,8 @@ lint: ## Run the linters. Their first build takes a few minutes.
 	$(TOOL) golangci-lint run ./...
 	linter="$$($(TOOL) -n golangci-lint)"; (cd test; "$$linter" run ./...); cd example; "$$linter" run --enable-only=govet ./...
 
-verify: ## Check generated files, modules, lint and vulnerabilities.
+verify: ## Check promises, generated files, modules, lint and vulnerabilities.
+	@$(call program,promises); bin/promises
 	@sums() { sha256sum api/*/* manifests/crds/*; }; before="$$(sums)"; $(MAKE) generate; \
 		diff <(echo "$$before") <(sums) || { echo "these files were out of date and have been generated again: commit them"; exit 1; }
 	for module in . example test; do go -C $$module mod tidy -diff; done
