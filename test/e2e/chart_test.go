@@ -68,6 +68,9 @@ func TestChart(t *testing.T) {
 			namespace := certs.Namespace
 			if filepath.Base(dir) == "another-namespace" {
 				namespace = "platform-hosts"
+				if strings.Contains(run(t, "kubectl version --client"), "v1.30.") {
+					t.Skip("needs kubectl 1.31 or newer")
+				}
 			}
 			want := objects(t, run(t, "kubectl kustomize --load-restrictor=LoadRestrictionsNone test/e2e/"+dir))
 			delete(want, "Namespace  "+namespace) // Helm creates it
