@@ -98,6 +98,7 @@ type ConfigurationReference struct {
 
 	// Version selects one version. The default is the highest version of the
 	// configuration.
+	// +kubebuilder:validation:Maximum=2147483647
 	// +optional
 	Version *int32 `json:"version,omitempty"`
 }

@@ -36,6 +36,7 @@ type MachineConfigurationVersion struct {
 type MachineConfigurationVersionSpec struct {
 	// Version is the number of this version.
 	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=2147483647
 	Version int32 `json:"version"`
 
 	// Template is the common part of all Machines of this version.

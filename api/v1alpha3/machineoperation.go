@@ -36,6 +36,8 @@ const (
 	// ConditionStopping of an operation with a machineSelector is True when it replaces no
 	// further host, and only finishes those that a provider has accepted.
 	ConditionStopping = "Stopping"
+	// ConditionComplete is True when the operation is Complete, and False when it has Failed.
+	ConditionComplete = "Complete"
 )
 
 // ParentLabel holds the UID of the operation with a machineSelector that has created an
@@ -43,7 +45,7 @@ const (
 const ParentLabel = "unbounded-cloud.io/parent-operation-uid"
 
 // ReleasedAnnotation of an operation says when its parent let it start. The parent never
-// touches spec.suspend again, so that people can hold a single host.
+// touches spec.suspend again, so that people can suspend a single host.
 const ReleasedAnnotation = "unbounded-cloud.io/released-at"
 
 // MachineOperation is an action on one Machine, or on all that a selector matches. It runs
@@ -87,7 +89,7 @@ type MachineOperationSpec struct {
 	// MachineSelector selects the Machines to act on by their labels. For a
 	// HostReplace it must not be empty, because an empty selector selects the
 	// whole fleet. An operation is created for each Machine that matches.
-	// +kubebuilder:validation:XValidation:rule="self.?matchLabels.orValue({}) in [oldSelf.?matchLabels.orValue({})] && self.?matchExpressions.orValue([]) in [oldSelf.?matchExpressions.orValue([])]",message="may not change; create a new MachineOperation instead"
+	// +kubebuilder:validation:XValidation:rule="self.?matchLabels.orValue({}) in [oldSelf.?matchLabels.orValue({})] && (has(self.matchExpressions) ? self.matchExpressions : []).map(e, has(e.values) && e.values.size() > 0 ? dyn(e) : dyn([e.key, e.operator])) in [(has(oldSelf.matchExpressions) ? oldSelf.matchExpressions : []).map(e, has(e.values) && e.values.size() > 0 ? dyn(e) : dyn([e.key, e.operator]))]",message="may not change; create a new MachineOperation instead"
 	// +optional
 	MachineSelector *metav1.LabelSelector `json:"machineSelector,omitempty"`
 
@@ -107,7 +109,8 @@ type MachineOperationSpec struct {
 	Rollout *Rollout `json:"rollout,omitempty"`
 
 	// Parameters are arguments of the operation kind. A HostReplace reads startTimeout,
-	// nodeTimeout, node, controlPlane and reinstall. docs/reference.md describes them.
+	// nodeTimeout, node, controlPlane and reinstall, and refuses unknown keys.
+	// docs/reference.md describes them.
 	// +optional
 	Parameters map[string]string `json:"parameters,omitempty"`
 
@@ -115,6 +118,7 @@ type MachineOperationSpec struct {
 	// Complete is deleted. Without this field, it is kept. An operation that has Failed is
 	// always kept.
 	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=2147483647
 	// +optional
 	TTLSecondsAfterFinished *int32 `json:"ttlSecondsAfterFinished,omitempty"`
 }
@@ -149,6 +153,7 @@ type Rollout struct {
 	// MaxFailures is the number of failed hosts that stops a rollout with onFailure
 	// Continue. If not set, the rollout continues after any number of failures.
 	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=2147483647
 	// +optional
 	MaxFailures *int32 `json:"maxFailures,omitempty"`
 }
@@ -173,6 +178,10 @@ type MachineOperationStatus struct {
 	// +optional
 	CompletedAt *metav1.Time `json:"completedAt,omitempty"`
 
+	// ObservedMachineGeneration is always 0. Without it in the CRD, the controller of the first
+	// release, which ignores spec.suspend, starts no operation.
+	ObservedMachineGeneration int64 `json:"-"`
+
 	// Summary counts the hosts of an operation with a machineSelector.
 	// +optional
 	Summary *OperationSummary `json:"summary,omitempty"`
@@ -181,7 +190,7 @@ type MachineOperationStatus struct {
 	// an operation with a machineSelector.
 	// +listType=map
 	// +listMapKey=machineRef
-	// +kubebuilder:validation:MaxItems=1024
+	// +kubebuilder:validation:MaxItems=6000
 	// +optional
 	Targets []OperationTarget `json:"targets,omitempty"`
 
@@ -218,6 +227,25 @@ type OperationSummary struct {
 	// Skipped is the number of hosts that did not have to be replaced, or were spared.
 	// +optional
 	Skipped int32 `json:"skipped"`
+
+	// Unready is the number of complete hosts whose Node is not ready any more. Each takes one
+	// place of maxConcurrent.
+	// +optional
+	Unready int32 `json:"unready,omitempty"`
+
+	// Lost is the number of failed hosts that were replaced, and then not ready for nodeTimeout.
+	// +optional
+	Lost int32 `json:"lost,omitempty"`
+
+	// Deleted is the number of hosts whose operation does not exist any more.
+	// +optional
+	Deleted int32 `json:"deleted,omitempty"`
+
+	// ActiveMachines names the Machines whose hosts are being replaced, first those for which
+	// the provider was called.
+	// +listType=atomic
+	// +optional
+	ActiveMachines []string `json:"activeMachines,omitempty"`
 
 	// Turn names the Machine whose turn came last. Hosts are replaced in the order of the
 	// names of their Machines.
@@ -259,6 +287,18 @@ type OperationTarget struct {
 	// +optional
 	CompletedAt *metav1.Time `json:"completedAt,omitempty"`
 
+	// ObservedGeneration is always 0. The first release had it.
+	ObservedGeneration int64 `json:"-"`
+
+	// FormatSource says where the frozen format comes from: machine, template, observation or
+	// legacy fallback.
+	// +optional
+	FormatSource string `json:"formatSource,omitempty"`
+
+	// Node is what the operation remembers of the Node, from the drain until it is complete.
+	// +optional
+	Node *NodeRecord `json:"node,omitempty"`
+
 	// Attempts counts the calls to the provider, including unanswered ones.
 	// +optional
 	Attempts int32 `json:"attempts,omitempty"`
@@ -267,7 +307,7 @@ type OperationTarget struct {
 	// +optional
 	LastAttemptAt *metav1.Time `json:"lastAttemptAt,omitempty"`
 
-	// BootID identifies the boot of the Node before the first attempt. The host is back
+	// BootID identifies the last known boot of the old system. The host is back
 	// when the Node is ready with another one.
 	// +optional
 	BootID string `json:"bootID,omitempty"`
@@ -282,6 +322,9 @@ type OperationTarget struct {
 	Input *OperationInput `json:"input,omitempty"`
 }
 
+// Begun reports whether a call for this target was made, or may have been.
+func (t OperationTarget) Begun() bool { return t.Attempts > 0 || t.ProviderOperation != nil }
+
 // ProviderOperation is the provider's record of a call.
 type ProviderOperation struct {
 	// Provider is the provider that was called.
@@ -289,6 +332,10 @@ type ProviderOperation struct {
 
 	// OperationID identifies the call at its provider.
 	OperationID string `json:"operationID"`
+
+	// ResumeToken is kept for other clients. hostformat does not use it.
+	// +optional
+	ResumeToken string `json:"resumeToken,omitempty"`
 }
 
 // OperationInput is the frozen pair of image and format, with the Machine that it was
@@ -307,6 +354,10 @@ type OperationInput struct {
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="is immutable once set"
 	// +optional
 	ProvisioningFormat ProvisioningFormat `json:"provisioningFormat,omitempty"`
+
+	// ProviderRef is kept for other clients. hostformat does not use it.
+	// +optional
+	ProviderRef *ProviderReference `json:"providerRef,omitempty"`
 
 	// MachineUID is the UID of the Machine when the pair was frozen.
 	// +optional

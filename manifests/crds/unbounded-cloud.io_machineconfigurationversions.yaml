@@ -91,6 +91,7 @@ spec:
               version:
                 description: Version is the number of this version.
                 format: int32
+                maximum: 2147483647
                 minimum: 1
                 type: integer
             required:

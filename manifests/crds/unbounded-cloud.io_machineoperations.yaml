@@ -136,8 +136,12 @@ spec:
                 x-kubernetes-map-type: atomic
                 x-kubernetes-validations:
                 - message: may not change; create a new MachineOperation instead
-                  rule: self.?matchLabels.orValue({}) in [oldSelf.?matchLabels.orValue({})]
-                    && self.?matchExpressions.orValue([]) in [oldSelf.?matchExpressions.orValue([])]
+                  rule: 'self.?matchLabels.orValue({}) in [oldSelf.?matchLabels.orValue({})]
+                    && (has(self.matchExpressions) ? self.matchExpressions : []).map(e,
+                    has(e.values) && e.values.size() > 0 ? dyn(e) : dyn([e.key, e.operator]))
+                    in [(has(oldSelf.matchExpressions) ? oldSelf.matchExpressions
+                    : []).map(e, has(e.values) && e.values.size() > 0 ? dyn(e) : dyn([e.key,
+                    e.operator]))]'
               operationKind:
                 description: OperationKind is the action. hostformat executes only
                   HostReplace.
@@ -162,7 +166,8 @@ spec:
                   type: string
                 description: |-
                   Parameters are arguments of the operation kind. A HostReplace reads startTimeout,
-                  nodeTimeout, node, controlPlane and reinstall. docs/reference.md describes them.
+                  nodeTimeout, node, controlPlane and reinstall, and refuses unknown keys.
+                  docs/reference.md describes them.
                 type: object
               rollout:
                 description: |-
@@ -187,6 +192,7 @@ spec:
                       MaxFailures is the number of failed hosts that stops a rollout with onFailure
                       Continue. If not set, the rollout continues after any number of failures.
                     format: int32
+                    maximum: 2147483647
                     minimum: 1
                     type: integer
                   onFailure:
@@ -210,6 +216,7 @@ spec:
                   Complete is deleted. Without this field, it is kept. An operation that has Failed is
                   always kept.
                 format: int32
+                maximum: 2147483647
                 minimum: 0
                 type: integer
             required:
@@ -314,8 +321,21 @@ spec:
                     description: Active is the number of hosts that are being replaced.
                     format: int32
                     type: integer
+                  activeMachines:
+                    description: |-
+                      ActiveMachines names the Machines whose hosts are being replaced, first those for which
+                      the provider was called.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: atomic
                   complete:
                     description: Complete is the number of hosts that were replaced.
+                    format: int32
+                    type: integer
+                  deleted:
+                    description: Deleted is the number of hosts whose operation does
+                      not exist any more.
                     format: int32
                     type: integer
                   failed:
@@ -331,6 +351,11 @@ spec:
                     x-kubernetes-list-type: atomic
                   held:
                     description: Held is the number of hosts whose turn has not come.
+                    format: int32
+                    type: integer
+                  lost:
+                    description: Lost is the number of failed hosts that were replaced,
+                      and then not ready for nodeTimeout.
                     format: int32
                     type: integer
                   skipped:
@@ -349,6 +374,12 @@ spec:
                       Turn names the Machine whose turn came last. Hosts are replaced in the order of the
                       names of their Machines.
                     type: string
+                  unready:
+                    description: |-
+                      Unready is the number of complete hosts whose Node is not ready any more. Each takes one
+                      place of maxConcurrent.
+                    format: int32
+                    type: integer
                 type: object
               targets:
                 description: |-
@@ -366,13 +397,18 @@ spec:
                       type: integer
                     bootID:
                       description: |-
-                        BootID identifies the boot of the Node before the first attempt. The host is back
+                        BootID identifies the last known boot of the old system. The host is back
                         when the Node is ready with another one.
                       type: string
                     completedAt:
                       description: CompletedAt is when this target reached a final
                         phase.
                       format: date-time
+                      type: string
+                    formatSource:
+                      description: |-
+                        FormatSource says where the frozen format comes from: machine, template, observation or
+                        legacy fallback.
                       type: string
                     input:
                       description: |-
@@ -402,6 +438,35 @@ spec:
                             ProviderID is the identifier of the host at its provider when the pair was
                             frozen.
                           type: string
+                        providerRef:
+                          description: ProviderRef is kept for other clients. hostformat
+                            does not use it.
+                          properties:
+                            apiGroup:
+                              description: APIGroup is the group of the object's kind.
+                              type: string
+                            generation:
+                              description: Generation is the generation of the object.
+                              format: int64
+                              minimum: 1
+                              type: integer
+                            kind:
+                              description: Kind is the kind of the object.
+                              type: string
+                            name:
+                              description: Name is the name of the object.
+                              type: string
+                            uid:
+                              description: UID distinguishes the object from others
+                                that had its name.
+                              type: string
+                          required:
+                          - apiGroup
+                          - generation
+                          - kind
+                          - name
+                          - uid
+                          type: object
                         provisioningFormat:
                           description: ProvisioningFormat is the format of the image.
                           enum:
@@ -432,6 +497,55 @@ spec:
                     message:
                       description: Message explains the stage in one sentence.
                       type: string
+                    node:
+                      description: Node is what the operation remembers of the Node,
+                        from the drain until it is complete.
+                      properties:
+                        backAt:
+                          description: BackAt is when the Node was first seen ready
+                            after the installation.
+                          format: date-time
+                          type: string
+                        cordoned:
+                          description: Cordoned reports whether somebody else had
+                            cordoned the Node.
+                          type: boolean
+                        daemonSets:
+                          description: DaemonSets had a ready pod on the Node, as
+                            NAMESPACE/NAME.
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        down:
+                          description: Down reports whether the cluster was told that
+                            the old system does not run any more.
+                          type: boolean
+                        labels:
+                          additionalProperties:
+                            type: string
+                          description: Labels are the labels that the Node had, without
+                            those that describe the old system.
+                          type: object
+                        newestPodAt:
+                          description: |-
+                            NewestPodAt is the creation time of the newest pod at the start of the drain. Later pods
+                            that tolerate the cordon are not evicted.
+                          format: date-time
+                          type: string
+                        taints:
+                          description: Taints are the taints that the Node had, as
+                            KEY=VALUE:EFFECT.
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        uid:
+                          description: |-
+                            UID is the UID of the Node. A Node with another one gets the labels, the taints and the
+                            cordon back.
+                          type: string
+                      type: object
                     phase:
                       description: Phase is the progress of this target, with the
                         same values as status.phase.
@@ -445,6 +559,10 @@ spec:
                           type: string
                         provider:
                           description: Provider is the provider that was called.
+                          type: string
+                        resumeToken:
+                          description: ResumeToken is kept for other clients. hostformat
+                            does not use it.
                           type: string
                       required:
                       - operationID
@@ -467,7 +585,7 @@ spec:
                     message: 'input may not be removed; a client that drops it is
                       older than the field: upgrade it'
                     rule: '!has(oldSelf.input) || has(self.input)'
-                maxItems: 1024
+                maxItems: 6000
                 type: array
                 x-kubernetes-list-map-keys:
                 - machineRef

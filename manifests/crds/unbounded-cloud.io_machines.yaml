@@ -81,6 +81,7 @@ spec:
                       Version selects one version. The default is the highest version of the
                       configuration.
                     format: int32
+                    maximum: 2147483647
                     type: integer
                 required:
                 - name
