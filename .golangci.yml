@@ -26,9 +26,9 @@ linters:
           list-mode: strict
           allow: [$gostd, k8s.io/apimachinery]
         resolve:
-          files: ["**/internal/resolve/*.go", "!$test"]
+          files: ["**/internal/resolve/*.go", "**/internal/nodes/*.go", "**/internal/legacy/*.go", "!$test"]
           list-mode: strict
-          allow: [cmp, crypto/sha256, encoding, fmt, slices, strconv, strings, time, unicode, k8s.io/api/coordination/v1, k8s.io/apimachinery, unbounded-cloud.io/hostformat/api]
+          allow: [cmp, crypto/sha256, encoding, errors, fmt, maps, slices, strconv, strings, time, unicode, k8s.io/api/coordination/v1, k8s.io/api/core/v1, k8s.io/apimachinery, unbounded-cloud.io/hostformat/api, unbounded-cloud.io/hostformat/internal/legacy]
         # Providers of others depend on the contract, which has no dependencies.
         provider:
           files: ["**/provider/**/*.go", "!$test"]

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"math"
 	"reflect"
 	"strconv"
 	"strings"
@@ -27,6 +29,7 @@ import (
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
 	"unbounded-cloud.io/hostformat/internal/resolve"
+	"unbounded-cloud.io/hostformat/internal/versions"
 )
 
 // ControllerName is what --controllers calls this controller.
@@ -47,7 +50,7 @@ type Reconciler struct {
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager) error {
 	return ctrl.NewControllerManagedBy(mgr).
 		Named(ControllerName).
-		For(object("MachineConfiguration"), builder.WithPredicates(predicate.GenerationChangedPredicate{})).
+		For(object("MachineConfiguration"), builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
 		Watches(object("MachineConfigurationVersion"), handler.EnqueueRequestsFromMapFunc(configurationOf)).
 		WithOptions(controller.Options{
 			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](time.Second, 5*time.Minute),
@@ -76,6 +79,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
 	err := r.update(ctx, configuration)
+	if errors.Is(err, errByHand) {
+		return reconcile.Result{}, r.report(ctx, configuration, err)
+	}
 	if !apierrors.IsConflict(err) {
 		err = errors.Join(err, r.report(ctx, configuration, err))
 	}
@@ -85,24 +91,38 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 var errStatusLost = errors.New("the configuration was restored (label " + v1alpha3.RestoreLabel + ") without its status, so it is not known which versions are deployed; " +
 	"restore the status of the configuration and of its versions, or remove the label if it never had a version")
 
+// errByHand is no problem: a configuration that has versions and no status.latestVersion is left
+// alone. A version made from its template would replace the one that people have chosen.
+var errByHand = errors.New("the versions are kept by hand")
+
 // update creates or changes a version, if necessary.
 func (r *Reconciler) update(ctx context.Context, configuration *unstructured.Unstructured) error {
 	latest, _, _ := unstructured.NestedInt64(configuration.Object, "status", "latestVersion")
 	if latest == 0 && configuration.GetLabels()[v1alpha3.RestoreLabel] != "" {
 		return errStatusLost
 	}
-	newest, number, err := r.newest(ctx, configuration.GetName())
+	all, err := versions.List(ctx, r.Live, configuration.GetName())
 	if err != nil {
 		return err
 	}
-	if number > latest { // somebody else has created it
+	wanted := template(configuration)
+	if len(all) == 0 {
+		return r.create(ctx, configuration, latest+1, wanted)
+	}
+	if latest == 0 {
+		return errByHand
+	}
+	newest := object("MachineConfigurationVersion")
+	if err := r.Live.Get(ctx, client.ObjectKey{Name: all[0].Name}, newest); err != nil {
+		return err
+	}
+	if number := int64(all[0].Spec.Version); number > latest { // somebody else has created it
 		if err := r.writeStatus(ctx, configuration, map[string]any{"latestVersion": number}); err != nil {
 			return err
 		}
 		latest = number
 	}
-	wanted := template(configuration)
-	if newest == nil || newest.GetDeletionTimestamp() != nil {
+	if newest.GetDeletionTimestamp() != nil {
 		return r.create(ctx, configuration, latest+1, wanted)
 	}
 	if reflect.DeepEqual(wanted, template(newest)) {
@@ -121,24 +141,13 @@ func (r *Reconciler) update(ctx context.Context, configuration *unstructured.Uns
 	return r.Writer.Patch(ctx, newest, client.RawPatch(types.JSONPatchType, patch))
 }
 
-// newest returns the version with the highest number, or nil. A version whose name does not
-// fit does not count: no Machine uses it.
-func (r *Reconciler) newest(ctx context.Context, configuration string) (newest *unstructured.Unstructured, highest int64, err error) {
-	list := &unstructured.UnstructuredList{}
-	list.SetGroupVersionKind(v1alpha3.GroupVersion.WithKind("MachineConfigurationVersionList"))
-	err = r.Live.List(ctx, list, client.MatchingLabels{v1alpha3.ConfigurationLabel: configuration})
-	for i := range list.Items {
-		number, _, _ := unstructured.NestedInt64(list.Items[i].Object, "spec", "version")
-		if number > highest && list.Items[i].GetName() == resolve.VersionName(configuration, number) {
-			newest, highest = &list.Items[i], number
-		}
-	}
-	return newest, highest, err
-}
-
 // create creates a version. Its number is stored first, so that it is never used again, even
 // if the version is deleted at once.
 func (r *Reconciler) create(ctx context.Context, configuration *unstructured.Unstructured, number int64, template map[string]any) error {
+	// Older API servers store a larger number, which no typed client can read.
+	if number > math.MaxInt32 {
+		return fmt.Errorf("spec.version: %d: the version numbers are used up; create a configuration with another name", number)
+	}
 	version := object("MachineConfigurationVersion")
 	version.SetName(resolve.VersionName(configuration.GetName(), number))
 	version.SetLabels(map[string]string{
@@ -178,7 +187,13 @@ func (r *Reconciler) report(ctx context.Context, configuration *unstructured.Uns
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(configuration.Object, &stored); err != nil {
 		return err
 	}
-	if !meta.SetStatusCondition(&stored.Status.Conditions, condition) {
+	var changed bool
+	if errors.Is(problem, errByHand) { // operations would wait for the condition
+		changed = meta.RemoveStatusCondition(&stored.Status.Conditions, condition.Type)
+	} else {
+		changed = meta.SetStatusCondition(&stored.Status.Conditions, condition)
+	}
+	if !changed {
 		return nil
 	}
 	return r.writeStatus(ctx, configuration, map[string]any{"conditions": stored.Status.Conditions})

@@ -3,6 +3,7 @@
 package controllers
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -128,9 +129,7 @@ func (s *Set) AddTo(mgr ctrl.Manager) error {
 	for _, name := range s.config.Names {
 		switch name {
 		case replace.ControllerName:
-			errs = append(errs, s.addReplace(mgr), (&rollout.Reconciler{
-				Live: mgr.GetAPIReader(), Cache: mgr.GetCache(), Writer: mgr.GetClient(), Recorder: mgr.GetEventRecorder("hostformat"), Clock: s.config.Clock, Schema: s.schema.check,
-			}).SetupWithManager(mgr))
+			errs = append(errs, s.addReplace(mgr))
 		case configuration.ControllerName:
 			errs = append(errs, (&configuration.Reconciler{Live: mgr.GetAPIReader(), Writer: mgr.GetClient(), Schema: s.schema.check}).SetupWithManager(mgr))
 		}
@@ -139,12 +138,15 @@ func (s *Set) AddTo(mgr ctrl.Manager) error {
 }
 
 func (s *Set) addReplace(mgr ctrl.Manager) error {
+	if err := operation.AddIndexes(context.Background(), mgr.GetFieldIndexer()); err != nil {
+		return err
+	}
+	common := operation.Controller{
+		Live: mgr.GetAPIReader(), Cache: mgr.GetCache(), Writer: mgr.GetClient(),
+		Recorder: mgr.GetEventRecorder("hostformat"), Clock: s.config.Clock, Schema: s.schema.check,
+	}
 	r := &replace.Reconciler{
-		Live:             mgr.GetAPIReader(),
-		Cache:            mgr.GetCache(),
-		Writer:           mgr.GetClient(),
-		Recorder:         mgr.GetEventRecorder("hostformat"),
-		Clock:            s.config.Clock,
+		Controller:       common,
 		Providers:        s.config.Providers,
 		CallsPerProvider: s.config.CallsPerProvider,
 		CallTimeout:      s.config.CallTimeout,
@@ -152,9 +154,9 @@ func (s *Set) addReplace(mgr ctrl.Manager) error {
 		UserDataSecrets:  s.config.UserDataSecrets,
 		ClaimNamespace:   s.config.ClaimNamespace,
 		RequireNodes:     s.config.RequireNodes,
-		Schema:           s.schema.check,
+		RequireFormat:    s.config.RequireFormat,
 	}
-	return r.SetupWithManager(mgr)
+	return errors.Join(r.SetupWithManager(mgr), (&rollout.Reconciler{Controller: common}).SetupWithManager(mgr))
 }
 
 // Ready reports why the controllers may not work.

@@ -20,12 +20,12 @@ import (
 )
 
 // relied are the fields of each resource without which a host could get the wrong format, an
-// operation would run that people hold, or one would lose its record. An API server drops a field
+// operation would run that people have suspended, or one would lose its record. An API server drops a field
 // that its CRD lacks, without an error.
 var relied = map[string][]string{
 	"machines":                     {"spec.host.provisioningFormat", "status.observedProvisioningFormat"},
 	"machineconfigurationversions": {"spec.template.host.provisioningFormat", "status.deployed"},
-	"machineoperations":            {"spec.suspend", "spec.rollout", "status.summary.turn", "status.targets.bootID", "status.targets.input.nodeName"},
+	"machineoperations":            {"spec.suspend", "spec.rollout", "status.summary.turn", "status.summary.activeMachines", "status.targets.bootID", "status.targets.node", "status.targets.input.nodeName"},
 }
 
 // schemaInterval is how long a look at the CRDs counts.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -12,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
+	"unbounded-cloud.io/hostformat/internal/nodes"
 	"unbounded-cloud.io/hostformat/internal/resolve"
 )
 
@@ -30,13 +33,13 @@ func empty(kind schema.GroupVersionKind) *unstructured.Unstructured {
 	return object
 }
 
-// CacheOptions returns what the cache of a manager keeps: of an operation what Brief has, and
-// of a Machine which host it names. Whatever a destructive step depends on is read from the API
-// server instead.
+// CacheOptions returns what the cache of a manager keeps: of an operation what Brief has, of a
+// Machine which host and Node it names, and of a Node whether it is ready.
 func CacheOptions() cache.Options {
 	return cache.Options{ByObject: map[client.Object]cache.ByObject{
-		New():        {Transform: trim(trimOperation)},
-		newMachine(): {Transform: trim(trimMachine)},
+		New():          {Transform: trim(trimOperation)},
+		newMachine():   {Transform: trim(trimMachine)},
+		&corev1.Node{}: {Transform: trimNode},
 	}}
 }
 
@@ -58,13 +61,16 @@ func trimOperation(op object) object {
 	if released := text(op, "metadata", "annotations", v1alpha3.ReleasedAnnotation); released != "" {
 		metadata["annotations"] = object{v1alpha3.ReleasedAnnotation: released}
 	}
-	status := pick(op["status"], "phase", "conditions")
+	status := pick(op["status"], "phase", "completedAt")
+	if !v1alpha3.OperationPhase(text(status, "phase")).Finished() {
+		status = pick(op["status"], "phase", "conditions")
+	}
 	if target := element(op, "targets", isTarget); target != nil {
 		status["targets"] = []any{pick(target, "stage", "input")}
 	}
 	return object{
 		"metadata": metadata, "status": status,
-		"spec": pick(op["spec"], "operationKind", "machineRef", "ttlSecondsAfterFinished"),
+		"spec": pick(op["spec"], "operationKind", "machineRef", "suspend", "ttlSecondsAfterFinished"),
 	}
 }
 
@@ -73,7 +79,18 @@ func trimMachine(machine object) object {
 	if external, found, _ := unstructured.NestedFieldNoCopy(machine, "spec", "host", "external"); found {
 		spec["host"] = object{"external": external}
 	}
+	spec["kubernetes"] = pick(pick(machine["spec"], "kubernetes")["kubernetes"], "nodeRef")
 	return object{"metadata": pick(machine["metadata"], "name", "uid", "resourceVersion"), "spec": spec}
+}
+
+func trimNode(item any) (any, error) {
+	if node, ok := item.(*corev1.Node); ok {
+		item = &corev1.Node{
+			ObjectMeta: metav1.ObjectMeta{Name: node.Name, ResourceVersion: node.ResourceVersion},
+			Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{nodes.Readiness(node)}},
+		}
+	}
+	return item, nil
 }
 
 func pick(from any, fields ...string) object {
@@ -95,16 +112,18 @@ func text(o object, path ...string) string {
 
 // Brief is what the cache has of an operation. It may lag behind the API server.
 type Brief struct {
-	Name            string
-	UID             types.UID
-	ResourceVersion string
-	Created         time.Time
-	Kind            v1alpha3.OperationKind
+	Name               string
+	UID                types.UID
+	ResourceVersion    string
+	Created, Completed time.Time
+	Kind               v1alpha3.OperationKind
 	// Machine is spec.machineRef. It is empty for a rollout.
 	Machine string
 	Phase   v1alpha3.OperationPhase
-	// Stage is that of the target.
-	Stage string
+	// Stage is that of the target. Provider and Node are those of its plan.
+	Stage, Provider, Node string
+	// Suspended is spec.suspend.
+	Suspended bool
 	// Frozen reports whether the pair is recorded, and Released whether the rollout has let the
 	// operation start.
 	Frozen, Released bool
@@ -112,8 +131,9 @@ type Brief struct {
 	Expires bool
 	// Stopping reports whether a rollout replaces no further host.
 	Stopping bool
-	// Waiting is the reason of the condition Waiting, and Since when it became true.
-	Waiting string
+	// Waiting is the reason of the condition Waiting, Why its message, and Since when it became true.
+	Waiting resolve.Reason
+	Why     string
 	Since   time.Time
 }
 
@@ -131,16 +151,18 @@ func BriefOf(cached client.Object) Brief {
 		Released: op.GetAnnotations()[v1alpha3.ReleasedAnnotation] != "",
 	}
 	if target := element(op.Object, "targets", isTarget); target != nil {
-		b.Stage = text(target, "stage")
+		b.Stage, b.Provider, b.Node = text(target, "stage"), text(target, "input", "provider"), text(target, "input", "nodeName")
 		b.Frozen = text(target, "input", "provisioningFormat") != ""
 	}
+	b.Completed, _ = time.Parse(time.RFC3339, text(op.Object, "status", "completedAt"))
+	b.Suspended, _, _ = unstructured.NestedBool(op.Object, "spec", "suspend")
 	_, b.Expires, _ = unstructured.NestedFieldNoCopy(op.Object, "spec", "ttlSecondsAfterFinished")
 	condition := func(name string) object {
 		return element(op.Object, "conditions", func(c object) bool { return c["type"] == name && c["status"] == "True" })
 	}
 	b.Stopping = condition(v1alpha3.ConditionStopping) != nil
 	if waiting := condition(v1alpha3.ConditionWaiting); waiting != nil {
-		b.Waiting = text(waiting, "reason")
+		b.Waiting, b.Why = resolve.Reason(text(waiting, "reason")), text(waiting, "message")
 		b.Since, _ = time.Parse(time.RFC3339, text(waiting, "lastTransitionTime"))
 	}
 	return b
@@ -173,65 +195,4 @@ func Briefs(ctx context.Context, reader client.Reader, options ...client.ListOpt
 		briefs[i] = BriefOf(&list.Items[i])
 	}
 	return briefs, nil
-}
-
-// The cache finds Machines by the host that they name, and operations by their rollout.
-const (
-	hostIndex    = "host"
-	rolloutIndex = "rollout"
-)
-
-// AddIndexes makes MachinesOf and ChildrenOf work.
-func AddIndexes(ctx context.Context, indexer client.FieldIndexer) error {
-	if err := indexer.IndexField(ctx, New(), rolloutIndex, func(op client.Object) []string {
-		if rollout := op.GetLabels()[v1alpha3.ParentLabel]; rollout != "" {
-			return []string{rollout}
-		}
-		return nil
-	}); err != nil {
-		return err
-	}
-	return indexer.IndexField(ctx, newMachine(), hostIndex, func(machine client.Object) []string {
-		u, ok := machine.(*unstructured.Unstructured)
-		if !ok {
-			return nil
-		}
-		return []string{hostNamedBy(u.Object).ClaimName()}
-	})
-}
-
-// hostNamedBy is resolve.HostOf for a Machine in the cache.
-func hostNamedBy(machine object) resolve.Host {
-	host := resolve.Host{MachineUID: types.UID(text(machine, "metadata", "uid"))}
-	host.Provider, host.ProviderID = text(machine, "spec", "host", "external", "provider"), text(machine, "spec", "host", "external", "providerID")
-	if host.Provider == "" {
-		host.Provider, host.ProviderID = text(machine, "spec", "provider"), text(machine, "spec", "providerID")
-	}
-	return host
-}
-
-// ChildrenOf returns the operations in the cache that belong to a rollout.
-func ChildrenOf(ctx context.Context, cached client.Reader, rollout types.UID) ([]Brief, error) {
-	return Briefs(ctx, cached, client.MatchingFields{rolloutIndex: string(rollout)})
-}
-
-// MachinesOf returns the names of the Machines in the cache that name a host.
-func MachinesOf(ctx context.Context, cached client.Reader, host resolve.Host) ([]string, error) {
-	list := &unstructured.UnstructuredList{}
-	list.SetGroupVersionKind(newMachine().GroupVersionKind())
-	if err := cached.List(ctx, list, client.MatchingFields{hostIndex: host.ClaimName()}, client.UnsafeDisableDeepCopy); err != nil {
-		return nil, err
-	}
-	names := make([]string, len(list.Items))
-	for i := range list.Items {
-		names[i] = list.Items[i].GetName()
-	}
-	return names, nil
-}
-
-// ProviderOf returns the provider that a Machine in the cache names.
-func ProviderOf(ctx context.Context, cached client.Reader, machine string) (string, error) {
-	u := newMachine()
-	err := cached.Get(ctx, types.NamespacedName{Name: machine}, u)
-	return hostNamedBy(u.Object).Provider, err
 }

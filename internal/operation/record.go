@@ -1,41 +1,33 @@
 // Package operation is how the controllers of HostReplace operations read and write them.
-// record.go writes a status, and cache.go says what the cache keeps.
+// record.go writes a status, controller.go stores what came of a step, and cache.go says what the
+// cache keeps.
 package operation
 
 import (
 	"context"
-	"encoding/json"
 	"reflect"
+	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
+	"unbounded-cloud.io/hostformat/internal/legacy"
 	"unbounded-cloud.io/hostformat/internal/resolve"
 )
-
-// StartedAnnotation holds the UID of an operation that has started. Backups and
-// manifests that are applied again keep annotations and lose the status. The
-// annotation identifies such a copy of an operation.
-const StartedAnnotation = "hostformat.unbounded-cloud.io/started"
-
-// MaxAge is how old an operation may be when it is planned: old enough to survive a
-// controller that is restarted or away for a while. An older order may no longer be
-// wanted.
-const MaxAge = time.Hour
 
 // maxMessage bounds every message that is stored, in bytes.
 const maxMessage = 1024
 
-// fieldManager owns the fields that the controllers write.
-const fieldManager = "hostformat"
+// fieldManager owns the fields that the controllers write. The acceptance of a call has a manager of
+// its own, since an apply removes the fields that it leaves out.
+const fieldManager, acceptanceManager = "hostformat", "hostformat-acceptance"
 
 // Record is an operation with a status that is changed, and then written.
 type Record struct {
@@ -49,46 +41,43 @@ func Read(ctx context.Context, live client.Reader, name string) (*Record, error)
 	if err := live.Get(ctx, types.NamespacedName{Name: name}, op); err != nil {
 		return nil, err
 	}
-	return &Record{op, op.Status.DeepCopy()}, nil
+	return newRecord(op), nil
 }
 
-// Retry drops what a step has changed and could not store, and says what has failed. Nothing but
-// the condition is written: the webhook judges a plan, and may be what has failed.
-func (r *Record) Retry(ctx context.Context, writer client.Client, failed error, now time.Time) (after time.Duration, err error) {
-	r.Status = *r.was.DeepCopy()
-	r.Wait(resolve.KubernetesAPIFailing, failed.Error(), now)
-	return Pause(r.WaitsSince(now), now), r.Write(ctx, writer)
+func newRecord(op *v1alpha3.MachineOperation) *Record {
+	legacy.Upgrade(op)
+	return &Record{op, op.Status.DeepCopy()}
 }
 
-// CopyFault reports that an operation has started before, under another UID or with a record
-// that is lost: it is a copy, or comes from a backup. recorded says whether it has one.
-func (r *Record) CopyFault(recorded bool) resolve.Fault {
-	started := r.Annotations[StartedAnnotation]
-	if started == "" || started == string(r.UID) && recorded {
-		return resolve.Fault{}
+// Target returns the record of the Machine; nil if there is none yet, and for a rollout.
+func (r *Record) Target() *v1alpha3.OperationTarget { return resolve.TargetOf(r.MachineOperation) }
+
+// Stage says which step of an unfinished operation for one host is next.
+func (r *Record) Stage() string { return resolve.StageOf(r.Target()) }
+
+// Say sets the message of the operation.
+func (r *Record) Say(message string) { r.Status.Message = resolve.Cut(message, maxMessage) }
+
+// Start says that the operation is in progress. If it has started before, the time stays.
+func (r *Record) Start(now time.Time) {
+	if r.Status.StartedAt == nil {
+		r.Status.StartedAt = Timestamp(now)
+		r.Proceed()
 	}
-	return resolve.Faultf(resolve.RestoredCopy,
-		"the annotation %s says that this operation has started before: it is a copy, or was restored; whether hosts were replaced is not known: inspect them, then create a new operation", StartedAnnotation)
-}
-
-// Say sets the message of the operation and, unless it is a rollout, of its target.
-func (r *Record) Say(message string) {
-	r.Status.Message = resolve.Cut(message, maxMessage)
-	for i := range r.Status.Targets {
-		r.Status.Targets[i].Message = r.Status.Message
-	}
+	r.Status.Phase = v1alpha3.OperationInProgress
 }
 
 // Wait says what the operation waits for. Retries do not change since when it does.
 func (r *Record) Wait(reason resolve.Reason, message string, now time.Time) {
 	r.Say(message)
-	if waiting := meta.FindStatusCondition(r.Status.Conditions, v1alpha3.ConditionWaiting); waiting != nil && waiting.Reason == string(resolve.Suspended) && reason != resolve.Suspended {
-		r.Proceed() // the time until the approval is nobody's fault
+	if waiting := meta.FindStatusCondition(r.Status.Conditions, v1alpha3.ConditionWaiting); waiting != nil && intended(resolve.Reason(waiting.Reason)) && !intended(reason) {
+		r.Proceed() // the time until the approval and the turn is nobody's fault
 	}
-	meta.SetStatusCondition(&r.Status.Conditions, metav1.Condition{
-		Type: v1alpha3.ConditionWaiting, Status: metav1.ConditionTrue, Reason: string(reason), Message: r.Status.Message,
-		LastTransitionTime: metav1.NewTime(now), ObservedGeneration: r.Generation,
-	})
+	r.SetCondition(v1alpha3.ConditionWaiting, true, reason, message, now)
+}
+
+func intended(reason resolve.Reason) bool {
+	return reason == resolve.Suspended || reason == resolve.NotItsTurn
 }
 
 // WaitsSince returns since when the operation waits, or now if it does not.
@@ -104,28 +93,45 @@ func (r *Record) Proceed() {
 	meta.RemoveStatusCondition(&r.Status.Conditions, v1alpha3.ConditionWaiting)
 }
 
-// Finish sets the final phase.
-func (r *Record) Finish(phase v1alpha3.OperationPhase, message string, now time.Time) {
+// Finish sets the final phase. The reason becomes the stage of the target.
+func (r *Record) Finish(phase v1alpha3.OperationPhase, reason resolve.Reason, message string, now time.Time) {
 	r.Proceed()
-	r.Status.Phase, r.Status.CompletedAt = phase, Timestamp(now)
-	for i := range r.Status.Targets {
-		r.Status.Targets[i].Phase, r.Status.Targets[i].CompletedAt = phase, r.Status.CompletedAt
-	}
 	r.Say(message)
+	r.Status.Phase, r.Status.CompletedAt = phase, Timestamp(now)
+	if r.Spec.MachineRef != "" {
+		if r.Target() == nil {
+			r.Status.Targets = []v1alpha3.OperationTarget{{MachineRef: r.Spec.MachineRef}}
+		}
+		r.Target().Stage = string(reason)
+	}
+	r.SetCondition(v1alpha3.ConditionComplete, phase == v1alpha3.OperationComplete, reason, message, now)
 }
 
-// Mark sets the annotation StartedAnnotation and the finalizers of the operation. It is a
+// SetCondition sets one of our conditions.
+func (r *Record) SetCondition(name string, isTrue bool, reason resolve.Reason, message string, now time.Time) {
+	condition := metav1.Condition{
+		Type: name, Status: metav1.ConditionFalse, Reason: string(reason), Message: resolve.Cut(message, maxMessage),
+		LastTransitionTime: metav1.NewTime(now), ObservedGeneration: r.Generation,
+	}
+	// kubectl wait ignores a condition of an earlier generation, and a final one is never renewed.
+	if name == v1alpha3.ConditionComplete {
+		condition.ObservedGeneration = 0
+	}
+	if isTrue {
+		condition.Status = metav1.ConditionTrue
+	}
+	meta.SetStatusCondition(&r.Status.Conditions, condition)
+}
+
+// Mark sets the annotation resolve.StartedAnnotation and the finalizers of the operation. It is a
 // conflict if the operation has changed since it was read.
 func (r *Record) Mark(ctx context.Context, writer client.Client, finalizers []string) error {
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{
-		"resourceVersion": r.ResourceVersion, "finalizers": finalizers, "annotations": map[string]any{StartedAnnotation: r.UID},
-	}})
-	if err != nil {
-		return err
-	}
-	stored := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Name: r.Name}}
+	stored := &metav1.PartialObjectMetadata{ObjectMeta: *r.ObjectMeta.DeepCopy()}
 	stored.SetGroupVersionKind(GVK)
-	err = writer.Patch(ctx, stored, client.RawPatch(types.MergePatchType, patch))
+	err := Patch(ctx, writer, stored, func() {
+		stored.Finalizers = finalizers
+		metav1.SetMetaDataAnnotation(&stored.ObjectMeta, resolve.StartedAnnotation, string(r.UID))
+	})
 	if err == nil {
 		r.ObjectMeta = stored.ObjectMeta
 	}
@@ -135,53 +141,77 @@ func (r *Record) Mark(ctx context.Context, writer client.Client, finalizers []st
 // Write stores the status if it has changed. It is a conflict if the operation has changed
 // since it was read.
 func (r *Record) Write(ctx context.Context, writer client.Client) error {
+	if target, s := r.Target(), r.Status; target != nil {
+		target.Phase, target.Message, target.StartedAt, target.CompletedAt = s.Phase, s.Message, s.StartedAt, s.CompletedAt
+	}
 	if reflect.DeepEqual(r.was, &r.Status) {
 		return nil
 	}
-	status, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&r.Status)
-	if err != nil {
+	if err := r.removeShared(ctx, writer); err != nil {
 		return err
 	}
-	// The conditions of other clients stay theirs.
-	ours := []any{}
-	conditions, _ := status["conditions"].([]any)
-	for _, condition := range conditions {
-		switch condition.(map[string]any)["type"] {
-		case v1alpha3.ConditionWaiting, v1alpha3.ConditionStopping:
-			ours = append(ours, condition)
-		}
-	}
-	if status["conditions"] = ours; len(ours) == 0 {
-		delete(status, "conditions")
-	}
-	version, err := r.applyStatus(ctx, writer, r.ResourceVersion, fieldManager, status)
+	ours := r.Status
+	ours.Conditions = slices.DeleteFunc(slices.Clone(ours.Conditions), func(c metav1.Condition) bool {
+		return c.Type != v1alpha3.ConditionWaiting && c.Type != v1alpha3.ConditionStopping && c.Type != v1alpha3.ConditionComplete
+	})
+	stored, err := r.apply(ctx, writer, r.ResourceVersion, fieldManager, ours)
 	if err == nil {
-		r.ResourceVersion, r.was = version, r.Status.DeepCopy()
+		r.ResourceVersion, r.was = stored.ResourceVersion, r.Status.DeepCopy()
 	}
 	return err
 }
 
-// WriteAccepted stores that a provider has accepted the call for the Machine of an operation, even
-// if the operation has changed meanwhile.
-func (r *Record) WriteAccepted(ctx context.Context, writer client.Client, accepted v1alpha3.ProviderOperation) error {
-	// A field manager of its own, since an apply removes the fields that it leaves out.
-	_, err := r.applyStatus(ctx, writer, "", fieldManager+"-acceptance", map[string]any{"targets": []any{map[string]any{
-		"machineRef":        r.Spec.MachineRef,
-		"providerOperation": map[string]any{"provider": accepted.Provider, "operationID": accepted.OperationID},
-	}}})
+// removeShared removes startedAt and the condition Waiting if another controller or a restore may
+// have written them: an apply removes only the fields of its own manager.
+func (r *Record) removeShared(ctx context.Context, writer client.Client) error {
+	shared := slices.ContainsFunc(r.ManagedFields, func(m metav1.ManagedFieldsEntry) bool {
+		return m.Subresource == "status" && (m.Operation != metav1.ManagedFieldsOperationApply || m.Manager != fieldManager && m.Manager != acceptanceManager)
+	})
+	was := &v1alpha3.MachineOperation{ObjectMeta: r.ObjectMeta, Status: *r.was}
+	now := was.DeepCopy()
+	if r.Status.StartedAt == nil {
+		now.Status.StartedAt = nil
+	}
+	if meta.FindStatusCondition(r.Status.Conditions, v1alpha3.ConditionWaiting) == nil {
+		meta.RemoveStatusCondition(&now.Status.Conditions, v1alpha3.ConditionWaiting)
+	}
+	if !shared || equality.Semantic.DeepEqual(was, now) {
+		return nil
+	}
+	err := writer.Status().Patch(ctx, now, client.MergeFromWithOptions(was, client.MergeFromWithOptimisticLock{}))
+	r.ResourceVersion = now.ResourceVersion
 	return err
 }
 
-// applyStatus applies fields of a status, and returns the new resourceVersion. Fields of
-// others survive, in list elements too. A field that the CRD lacks is an error.
-func (r *Record) applyStatus(ctx context.Context, writer client.Client, resourceVersion, manager string, status map[string]any) (string, error) {
-	object := &unstructured.Unstructured{Object: map[string]any{"status": status}}
+// Accept stores that a provider has accepted the call, even if the operation has changed meanwhile.
+// Afterwards, the record is the operation as it is stored.
+func (r *Record) Accept(ctx context.Context, writer client.Client, accepted v1alpha3.ProviderOperation) error {
+	stored, err := r.apply(ctx, writer, "", acceptanceManager, v1alpha3.MachineOperationStatus{
+		Targets: []v1alpha3.OperationTarget{{MachineRef: r.Spec.MachineRef, ProviderOperation: &accepted}},
+	})
+	if err == nil {
+		*r = *newRecord(stored)
+	}
+	return err
+}
+
+// apply applies fields of a status, and returns the stored operation. Fields of others survive, in
+// list elements too. A field that the CRD lacks is an error.
+func (r *Record) apply(ctx context.Context, writer client.Client, resourceVersion, manager string, status v1alpha3.MachineOperationStatus) (*v1alpha3.MachineOperation, error) {
+	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&status)
+	if err != nil {
+		return nil, err
+	}
+	object := &unstructured.Unstructured{Object: map[string]any{"status": fields}}
 	object.SetGroupVersionKind(GVK)
 	object.SetName(r.Name)
 	object.SetUID(r.UID) // not another operation that has the name meanwhile
 	object.SetResourceVersion(resourceVersion)
-	err := writer.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.FieldOwner(manager), client.ForceOwnership)
-	return object.GetResourceVersion(), err
+	if err := writer.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.FieldOwner(manager), client.ForceOwnership); err != nil {
+		return nil, err
+	}
+	stored := &v1alpha3.MachineOperation{}
+	return stored, runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, stored)
 }
 
 // Expire deletes an operation that is Complete when its ttlSecondsAfterFinished has passed,
@@ -200,32 +230,8 @@ func (r *Record) Expire(ctx context.Context, writer client.Client, now time.Time
 	return 0, client.IgnoreNotFound(writer.Delete(ctx, r.MachineOperation, client.Preconditions{UID: &r.UID, ResourceVersion: &r.ResourceVersion}))
 }
 
-// TooOldFault reports that an operation was created too long ago to be planned now.
-func (r *Record) TooOldFault(now time.Time) resolve.Fault {
-	if now.Sub(r.CreationTimestamp.Time) <= MaxAge {
-		return resolve.Fault{}
-	}
-	fault := resolve.Faultf(resolve.TooOld, "the operation was not planned within %s of its creation, and may no longer be wanted; create a new one", MaxAge)
-	if r.Status.Message != "" {
-		fault.Message += "; at the end: " + r.Status.Message
-	}
-	return fault
-}
-
 // Timestamp returns a time as a status stores it, in whole seconds.
 func Timestamp(t time.Time) *metav1.Time {
 	seconds := metav1.NewTime(t).Rfc3339Copy()
 	return &seconds
-}
-
-// RateLimiter delays what has failed without a word in the status, by at most 15 seconds. That of
-// controller-runtime would leave an operation alone for a quarter of an hour after an outage.
-func RateLimiter() workqueue.TypedRateLimiter[reconcile.Request] {
-	return workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](50*time.Millisecond, 15*time.Second)
-}
-
-// Pause returns the time until the next look at something that has lasted since then: short at
-// first, and at most 15 seconds.
-func Pause(since, now time.Time) time.Duration {
-	return min(max(now.Sub(since)/5, 200*time.Millisecond), 15*time.Second)
 }

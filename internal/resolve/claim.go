@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
+	"unbounded-cloud.io/hostformat/internal/legacy"
 )
 
 // DefaultClaimNamespace is where claims are kept unless a flag says otherwise.
@@ -69,6 +70,9 @@ type Call struct {
 	Created metav1.Time                 `json:"created"`
 	Image   string                      `json:"image,omitempty"`
 	Format  v1alpha3.ProvisioningFormat `json:"format"`
+	// At is the time of the last attempt. With microseconds, each attempt changes the Lease, so
+	// that no other process undoes it.
+	At metav1.MicroTime `json:"at,omitzero"`
 	// Back reports whether the host came back with this pair.
 	Back bool `json:"back,omitempty"`
 }
@@ -85,7 +89,12 @@ func ReadClaim(lease *coordinationv1.Lease) (c Claim, err error) {
 	if lease.Spec.LeaseTransitions != nil {
 		c.Fence = *lease.Spec.LeaseTransitions
 	}
-	if text := lease.Annotations[CallsAnnotation]; text != "" {
+	text := lease.Annotations[CallsAnnotation]
+	if names, found := legacy.UsedNames(lease.Annotations, c.Holder, text); found {
+		for _, name := range names[:min(len(names), maxCalls)] {
+			c.Calls = append(c.Calls, Call{Name: name})
+		}
+	} else if text != "" {
 		if err = json.Unmarshal([]byte(text), &c.Calls); err != nil {
 			err = fmt.Errorf("the annotation %s of Lease %s/%s cannot be read: %w; correct or remove it", CallsAnnotation, lease.Namespace, lease.Name, err)
 		}
@@ -96,6 +105,9 @@ func ReadClaim(lease *coordinationv1.Lease) (c Claim, err error) {
 // HolderOf returns how a claim names an operation.
 func HolderOf(op *v1alpha3.MachineOperation) string { return op.Name + "/" + string(op.UID) }
 
+// HeldBy reports whether an operation is the holder.
+func (c Claim) HeldBy(op *v1alpha3.MachineOperation) bool { return c.Holder == HolderOf(op) }
+
 // HolderName returns the name of the holder, or nothing if there is none.
 func (c Claim) HolderName() string {
 	name, _, _ := strings.Cut(c.Holder, "/")
@@ -105,16 +117,18 @@ func (c Claim) HolderName() string {
 // Fault reports why an operation may not take the claim. holder is the stored operation that
 // has the name of the holder; nil if there is none.
 func (c Claim) Fault(op, holder *v1alpha3.MachineOperation) Fault {
-	if c.Holder == HolderOf(op) {
+	if c.HeldBy(op) {
 		return Fault{}
 	}
-	if holder != nil && c.Holder == HolderOf(holder) && !holder.Status.Phase.Finished() {
-		return Faultf(OtherOperation, "MachineOperation %q is replacing this host and has not finished; create a new operation when it has", holder.Name)
-	}
+	rollout := metav1.GetControllerOf(op)
 	for _, call := range c.Calls {
-		if call.Name == op.Name {
-			return Faultf(NameUsed, "a MachineOperation %q has replaced this host before, and a name does so only once; to replace it again, create an operation with another name, for example with metadata.generateName", op.Name)
+		// The first release recorded no pair, and a rollout under its own name.
+		if call.Name == op.Name || call.Format == "" && rollout != nil && call.Name == rollout.Name {
+			return Faultf(NameUsed, "a MachineOperation %q has replaced this host before, and a name does so only once; to replace it again, create an operation with another name, for example with metadata.generateName", call.Name)
 		}
+	}
+	if holder != nil && c.HeldBy(holder) && !holder.Status.Phase.Finished() {
+		return Faultf(OtherOperation, "MachineOperation %q is replacing this host and has not finished; wait for it or abort it, then create a new operation", holder.Name)
 	}
 	if len(c.Calls) > 0 && op.CreationTimestamp.Before(&c.Calls[0].Created) {
 		return Faultf(OlderOperation, "MachineOperation %q was created later and has replaced this host since; create a new operation if the host is to be replaced again", c.Calls[0].Name)
@@ -125,7 +139,7 @@ func (c Claim) Fault(op, holder *v1alpha3.MachineOperation) Fault {
 // TakenBy returns the claim with a new holder. Its fence is the time in minutes since 1970,
 // so that it grows even after the Lease was lost, or the fence before plus one.
 func (c Claim) TakenBy(op *v1alpha3.MachineOperation, now time.Time) Claim {
-	if c.Holder != HolderOf(op) {
+	if !c.HeldBy(op) {
 		c.Holder, c.Fence = HolderOf(op), max(c.Fence+1, int32(now.Unix()/60))
 	}
 	return c
@@ -136,15 +150,36 @@ func (c Claim) LastCalledBy(op *v1alpha3.MachineOperation) bool {
 	return len(c.Calls) > 0 && c.Calls[0].Name == op.Name
 }
 
-// CalledBy returns the claim with a call of its holder, and whether the host came back.
-func (c Claim) CalledBy(op *v1alpha3.MachineOperation, pair Pair, back bool) Claim {
-	earlier := c.Calls
+// Without returns the claim without the newest call, if that is the one of the operation.
+func (c Claim) Without(op *v1alpha3.MachineOperation) Claim {
 	if c.LastCalledBy(op) {
-		earlier = earlier[1:]
+		c.Calls = c.Calls[1:]
 	}
-	call := Call{Name: op.Name, Created: op.CreationTimestamp, Image: pair.Image, Format: pair.Format, Back: back}
+	return c
+}
+
+// CalledBy returns the claim with a call of its holder, and whether the host came back.
+func (c Claim) CalledBy(op *v1alpha3.MachineOperation, pair Pair, at time.Time, back bool) Claim {
+	earlier := c.Without(op).Calls
+	call := Call{Name: op.Name, Created: op.CreationTimestamp, At: metav1.NewMicroTime(at), Image: pair.Image, Format: pair.Format, Back: back}
 	c.Calls = append([]Call{call}, earlier[:min(len(earlier), maxCalls-1)]...)
 	return c
+}
+
+// History returns the calls as the status of a Machine shows them; nil if there are none.
+func (c Claim) History() *v1alpha3.MachineHistory {
+	if len(c.Calls) == 0 {
+		return nil
+	}
+	history := &v1alpha3.MachineHistory{}
+	for _, call := range c.Calls {
+		entry := v1alpha3.HostReplacement{Operation: call.Name, Image: call.Image, ProvisioningFormat: call.Format, Back: call.Back}
+		if at := cmp.Or(call.At.Time, call.Created.Time); !at.IsZero() {
+			entry.CalledAt = new(metav1.NewTime(at).Rfc3339Copy())
+		}
+		history.Replacements = append(history.Replacements, entry)
+	}
+	return history
 }
 
 // Installed reports whether the host came back with this pair from the newest replacement.
@@ -152,10 +187,15 @@ func (c Claim) Installed(pair Pair) bool {
 	return len(c.Calls) > 0 && c.Calls[0].Back && Pair{c.Calls[0].Image, c.Calls[0].Format} == pair
 }
 
-// SharedFault reports that two Machines name one host. Otherwise, a user who may create
-// Machines could aim an operation at the host of another Machine.
+// SharedFault reports that two Machines name one host or one Node. Otherwise, a user who may create
+// Machines could aim an operation at the host of another Machine, or the wrong Node is drained.
 func SharedFault(machine, other *v1alpha3.Machine) Fault {
-	host := HostOf(machine)
-	return Faultf(HostShared, "Machines %q and %q both name providerID %q of provider %q; correct the wrong one, then create a new operation",
-		min(machine.Name, other.Name), max(machine.Name, other.Name), Excerpt(host.ProviderID), Excerpt(cmp.Or(host.Provider, "none")))
+	host, both := HostOf(machine), fmt.Sprintf("Machines %q and %q both name", min(machine.Name, other.Name), max(machine.Name, other.Name))
+	switch {
+	case host.ClaimName() == HostOf(other).ClaimName():
+		return Faultf(HostShared, "%s providerID %q of provider %q; correct the wrong one", both, Excerpt(host.ProviderID), Excerpt(cmp.Or(host.Provider, "none")))
+	case NodeNameOf(machine) == NodeNameOf(other):
+		return Faultf(NodeShared, "%s Node %q; correct spec.kubernetes.nodeRef of the wrong one", both, Excerpt(NodeNameOf(machine)))
+	}
+	return Fault{}
 }

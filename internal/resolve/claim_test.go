@@ -26,7 +26,7 @@ func op(name, uid string, minutes int, phase v1alpha3.OperationPhase) *v1alpha3.
 
 func TestClaimFault(t *testing.T) {
 	pair := Pair{"img-a", v1alpha3.CloudInit}
-	called := Claim{}.TakenBy(op("first", "1", 0, ""), noon).CalledBy(op("first", "1", 0, ""), pair, true)
+	called := Claim{}.TakenBy(op("first", "1", 0, ""), noon).CalledBy(op("first", "1", 0, ""), pair, noon, true)
 	for name, test := range map[string]struct {
 		claim  Claim
 		op     *v1alpha3.MachineOperation
@@ -68,9 +68,9 @@ func TestClaimRemembersCalls(t *testing.T) {
 	pair := Pair{strings.Repeat("x", v1alpha3.MaxImageBytes), v1alpha3.CloudInit}
 	for i := range 2 * maxCalls {
 		caller := op(strings.Repeat("n", 240)+string(rune('a'+i%26))+string(rune('a'+i/26)), "1", i, "")
-		claim = claim.CalledBy(caller, pair, false)
+		claim = claim.CalledBy(caller, pair, noon, false)
 		require.False(t, claim.Installed(pair), "not back yet")
-		claim = claim.CalledBy(caller, pair, true)
+		claim = claim.CalledBy(caller, pair, noon, true)
 		require.True(t, claim.Installed(pair))
 	}
 	require.Len(t, claim.Calls, maxCalls)

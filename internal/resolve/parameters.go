@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"unbounded-cloud.io/hostformat/api/v1alpha3"
+	"unbounded-cloud.io/hostformat/internal/legacy"
 )
 
 // What an operation does with the Node of its host (parameters.node).
@@ -14,8 +17,7 @@ const (
 	IgnoreNode = "ignore"
 )
 
-// Parameters are the values of spec.parameters that a HostReplace reads. It ignores all
-// other keys.
+// Parameters are the values of spec.parameters that a HostReplace reads.
 type Parameters struct {
 	// StartTimeout is how long the provider may take to accept an operation that has
 	// started, and NodeTimeout how long the host may then take to come back.
@@ -45,11 +47,16 @@ func ReadParameters(raw map[string]string) (Parameters, Fault) {
 			}
 		}
 	}
-	for key, into := range map[string]*bool{"controlPlane": &p.ControlPlane, "reinstall": &p.Reinstall} {
+	for key, into := range map[string]*bool{"controlPlane": &p.ControlPlane, "reinstall": &p.Reinstall, legacy.Pause: new(bool)} {
 		if text, set := raw[key]; set {
 			if *into = text == "true"; !*into && text != "false" {
 				refuse(key, `"true" or "false"`)
 			}
+		}
+	}
+	for _, key := range []string{legacy.MaxInFlight, legacy.MaxFailures} {
+		if text, set := raw[key]; set && legacy.Count(text) == 0 {
+			refuse(key, "a whole number greater than 0")
 		}
 	}
 	if text, set := raw["node"]; set {
@@ -63,5 +70,27 @@ func ReadParameters(raw map[string]string) (Parameters, Fault) {
 		return p, Fault{}
 	}
 	slices.Sort(wrong)
-	return p, Fault{InvalidParameters, strings.Join(wrong, "; ")}
+	return p, Fault{InvalidParameters, strings.Join(wrong, "; ") + "; correct it"}
+}
+
+// ParametersOf returns the parameters of an operation, with the default for a wrong value.
+func ParametersOf(op *v1alpha3.MachineOperation) Parameters {
+	p, _ := ReadParameters(op.Spec.Parameters)
+	return p
+}
+
+// UnknownParameterFault names the keys that a HostReplace does not read, and those that it does.
+func UnknownParameterFault(raw map[string]string) Fault {
+	known := []string{"controlPlane", "node", "nodeTimeout", "reinstall", "startTimeout"}
+	var unknown []string
+	for key := range raw {
+		if !slices.Contains(known, key) && key != legacy.Pause && key != legacy.MaxInFlight && key != legacy.MaxFailures {
+			unknown = append(unknown, fmt.Sprintf("%q", Excerpt(key)))
+		}
+	}
+	if len(unknown) == 0 {
+		return Fault{}
+	}
+	slices.Sort(unknown)
+	return Faultf(InvalidParameters, "spec.parameters: unknown key %s; the known ones are %s; correct or remove it", Cut(strings.Join(unknown, ", "), 400), strings.Join(known, ", "))
 }

@@ -13,7 +13,8 @@ const (
 	TooOld                 Reason = "TooOld"                 // not started within an hour
 	InvalidSelection       Reason = "InvalidSelection"       // machineSelector is not a selector, or is empty
 	NothingSelected        Reason = "NothingSelected"        // no Machine matches
-	InvalidParameters      Reason = "InvalidParameters"      // a value of spec.parameters cannot be parsed
+	InvalidParameters      Reason = "InvalidParameters"      // spec.parameters has a wrong value or an unknown key
+	NoProvider             Reason = "NoProvider"             // a Machine of a rollout names no provider
 	RestoredCopy           Reason = "RestoredCopy"           // a copy of an operation that started before
 	LegacySnapshot         Reason = "LegacySnapshot"         // another controller has begun the operation
 	IgnitionNotDeliverable Reason = "IgnitionNotDeliverable" // the controller generates cloud-init only
@@ -28,6 +29,7 @@ const (
 
 	// Of the claim on a host.
 	HostShared     Reason = "HostShared"     // two Machines name one host
+	NodeShared     Reason = "NodeShared"     // two Machines name one Node
 	OtherOperation Reason = "OtherOperation" // an unfinished operation holds the claim
 	NameUsed       Reason = "NameUsed"       // an operation of this name has replaced the host before
 	OlderOperation Reason = "OlderOperation" // a later operation has replaced the host before
@@ -35,7 +37,8 @@ const (
 
 	// Of an operation that has failed later.
 	MachineNotFound   Reason = "MachineNotFound"   // the Machine does not exist, or is being deleted
-	MachineChanged    Reason = "MachineChanged"    // the Machine is another one, or names another host
+	MachineChanged    Reason = "MachineChanged"    // the Machine names another host or Node than in the plan
+	Aborted           Reason = "Aborted"           // somebody has deleted the operation
 	InvalidUserData   Reason = "InvalidUserData"   // the template of the user data lacks something for the Machine
 	UserDataTooLarge  Reason = "UserDataTooLarge"  // the user data exceeds what a host accepts
 	NodeNotFound      Reason = "NodeNotFound"      // the Machine has no Node
@@ -52,18 +55,25 @@ const (
 
 	// Of an operation that waits (condition Waiting).
 	Suspended            Reason = "Suspended"            // spec.suspend is true, here or in the rollout
+	NotItsTurn           Reason = "NotItsTurn"           // the rollout has not come to this host
+	VersionPending       Reason = "VersionPending"       // the newest version lacks the current template
+	Changed              Reason = "Changed"              // the operation or its Node has changed right before the call
 	Planning             Reason = "Planning"             // an operation of the rollout has no plan yet
 	ProviderBusy         Reason = "ProviderBusy"         // all calls that the provider may have at once are outstanding
 	ProviderFailing      Reason = "ProviderFailing"      // the calls of the provider fail, and are repeated
-	DisruptionBudget     Reason = "DisruptionBudget"     // a pod cannot be evicted now
+	DisruptionBudget     Reason = "DisruptionBudget"     // a budget denies an eviction
+	EvictionRefused      Reason = "EvictionRefused"      // something else refuses an eviction
+	VolumesAttached      Reason = "VolumesAttached"      // volumes of evicted pods are not detached yet
 	PodsTerminating      Reason = "PodsTerminating"      // evicted pods have not ended yet
 	NodeNotReady         Reason = "NodeNotReady"         // the host was installed, and is not back yet
+	NodeStarting         Reason = "NodeStarting"         // the Node is back, and cannot take pods yet
 	KubernetesAPIFailing Reason = "KubernetesAPIFailing" // an object cannot be read or written
 
 	// Of an Event.
 	HostReplaceStarted  Reason = "HostReplaceStarted"  // the provider has accepted the replacement
 	HostReplaceComplete Reason = "HostReplaceComplete" // the operation is complete
 	HostReplaceFailed   Reason = "HostReplaceFailed"   // the operation has failed
+	NodeRestored        Reason = "NodeRestored"        // a Node that was deleted has got its labels and taints back
 	PairFrozen          Reason = "PairFrozen"          // the pair of image and format is recorded
 
 	// Of a MachineConfiguration.

@@ -1,9 +1,8 @@
-// Package resolve decides which image and format a host gets (resolve.go), and which
-// operation may replace it (claim.go). The controller acts on these decisions, and the
-// plugin explains them.
+// Package resolve decides which image and format a host gets (resolve.go), and whether it may be
+// wiped now (look.go). The controller acts on these decisions, and the plugin explains them.
 //
 // All of it is pure: a decision depends on its arguments alone. A decision that
-// forbids something is a Fault (reasons.go).
+// forbids something is a Fault (reasons.go). With its effect on an operation, it is an Objection.
 package resolve
 
 import (
@@ -52,12 +51,12 @@ func VersionName(configuration string, number int64) string {
 // NeedsVersion reports whether resolving the Machine depends on a version of its
 // configuration: it refers to one and has no image of its own.
 func NeedsVersion(machine *v1alpha3.Machine) bool {
-	return machine.Spec.ConfigurationRef != nil && TrimImage(hostOf(machine).Image) == ""
+	return machine.Spec.ConfigurationRef != nil && TrimImage(declaredBy(machine).Image) == ""
 }
 
 // selectImage returns the image that a Machine selects, without a format.
 func selectImage(machine *v1alpha3.Machine, version *v1alpha3.MachineConfigurationVersion) Result {
-	if image := TrimImage(hostOf(machine).Image); image != "" {
+	if image := TrimImage(declaredBy(machine).Image); image != "" {
 		return Result{Pair: Pair{Image: image}, ImageSource: FromMachine}
 	}
 	if image := TrimImage(templateOf(version).Image); image != "" {
@@ -71,7 +70,7 @@ func selectImage(machine *v1alpha3.Machine, version *v1alpha3.MachineConfigurati
 // template without an image. A fault is terminal: only an edit can help.
 func Machine(machine *v1alpha3.Machine, version *v1alpha3.MachineConfigurationVersion) (Result, Fault) {
 	selected, path := selectImage(machine, version), "Machine spec.host.image"
-	declared := declaration{hostOf(machine).ProvisioningFormat, FromMachine, "Machine spec.host.provisioningFormat"}
+	declared := declaration{declaredBy(machine).ProvisioningFormat, FromMachine, "Machine spec.host.provisioningFormat"}
 	template := templateOf(version)
 	if selected.ImageSource == FromTemplate {
 		path = "MachineConfigurationVersion " + version.Name + " spec.template.host.image"
@@ -94,7 +93,7 @@ func Snapshot(hostImage string, machine *v1alpha3.Machine) (Result, Fault) {
 	if selected.Image == "" {
 		selected.ImageSource = Kept
 	}
-	return resolve(selected, "input.hostImage", machine, declaration{hostOf(machine).ProvisioningFormat, FromMachine, "Machine spec.host.provisioningFormat"})
+	return resolve(selected, "input.hostImage", machine, declaration{declaredBy(machine).ProvisioningFormat, FromMachine, "Machine spec.host.provisioningFormat"})
 }
 
 // declaration is the declared format that belongs to the selected image, if any.
@@ -154,7 +153,7 @@ func (r Result) from(source Source) string {
 	}
 }
 
-func hostOf(machine *v1alpha3.Machine) v1alpha3.HostTemplate {
+func declaredBy(machine *v1alpha3.Machine) v1alpha3.HostTemplate {
 	if machine.Spec.Host == nil {
 		return v1alpha3.HostTemplate{}
 	}
@@ -196,6 +195,14 @@ func Provider(machine *v1alpha3.Machine) (provider, id string) {
 		return host.External.Provider, host.External.ProviderID
 	}
 	return machine.Spec.Provider, machine.Spec.ProviderID
+}
+
+// NodeNameOf returns the name of the Node of a Machine.
+func NodeNameOf(machine *v1alpha3.Machine) string {
+	if k := machine.Spec.Kubernetes; k != nil && k.NodeRef != nil {
+		return k.NodeRef.Name
+	}
+	return machine.Name
 }
 
 // NamesObject reports whether a reference can be the name of an object at all. The API server

@@ -1,10 +1,11 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
+	"fmt"
 	"maps"
 	"strings"
 	"time"
@@ -22,15 +23,9 @@ import (
 // create creates an operation for each Machine that matches. The total is stored when all of
 // them exist: from then on, the set is fixed.
 func (r *Reconciler) create(ctx context.Context, op *operation.Record) error {
-	if old := op.TooOldFault(r.Clock.Now()); old.Found() {
-		return r.fail(ctx, op, old)
-	}
-	if len(op.Status.Targets) > 0 {
-		return r.fail(ctx, op, resolve.Fault{Reason: resolve.LegacySnapshot, Message: "another controller has begun this operation, and which hosts were replaced is not known; inspect them, then create a new operation"})
-	}
 	selector, err := metav1.LabelSelectorAsSelector(op.Spec.MachineSelector)
 	if err != nil || selector.Empty() {
-		return r.fail(ctx, op, resolve.Fault{Reason: resolve.InvalidSelection, Message: "spec.machineSelector must be a label selector that does not match every Machine; create a new operation"})
+		return resolve.Fails.Because(resolve.InvalidSelection, "spec.machineSelector must be a label selector that does not match every Machine; create a new operation")
 	}
 	// The record comes first: an operation with the annotation and without a record is a copy.
 	if op.Status.Summary == nil {
@@ -39,7 +34,7 @@ func (r *Reconciler) create(ctx context.Context, op *operation.Record) error {
 			return err
 		}
 	}
-	if op.Annotations[operation.StartedAnnotation] == "" {
+	if op.Annotations[resolve.StartedAnnotation] == "" {
 		if err := op.Mark(ctx, r.Writer, op.Finalizers); err != nil {
 			return err
 		}
@@ -50,20 +45,13 @@ func (r *Reconciler) create(ctx context.Context, op *operation.Record) error {
 		return err
 	}
 	if len(machines.Items) == 0 {
-		return r.fail(ctx, op, resolve.Fault{Reason: resolve.NothingSelected, Message: "no Machine matches spec.machineSelector; create a new operation when one does"})
+		return resolve.Fails.Because(resolve.NothingSelected, "no Machine matches spec.machineSelector; create a new operation when one does")
 	}
 	matching := map[string]bool{}
 	for i := range machines.Items {
 		matching[machines.Items[i].Name] = true
-		taken, err := r.createChild(ctx, op, machines.Items[i].Name)
-		switch {
-		case err != nil:
+		if err := r.createChild(ctx, op, machines.Items[i].Name); err != nil {
 			return err
-		case taken.Reason == resolve.Planning:
-			op.Wait(taken.Reason, taken.Message, r.Clock.Now())
-			return op.Write(ctx, r.Writer)
-		case taken.Found():
-			return r.fail(ctx, op, taken)
 		}
 	}
 	// An earlier try may have created an operation for a Machine that does not match any more.
@@ -83,9 +71,9 @@ func (r *Reconciler) create(ctx context.Context, op *operation.Record) error {
 	return op.Write(ctx, r.Writer)
 }
 
-// createChild creates the operation for one Machine, suspended. The fault says that another
-// operation has its name. With the reason Planning, that one is being deleted.
-func (r *Reconciler) createChild(ctx context.Context, op *operation.Record, machine string) (resolve.Fault, error) {
+// createChild creates the operation for one Machine, suspended. Earlier releases know nothing
+// else that keeps it from starting.
+func (r *Reconciler) createChild(ctx context.Context, op *operation.Record, machine string) error {
 	child := &v1alpha3.MachineOperation{
 		ObjectMeta: metav1.ObjectMeta{
 			Name:   childName(op.Name, machine),
@@ -100,23 +88,23 @@ func (r *Reconciler) createChild(ctx context.Context, op *operation.Record, mach
 	}
 	err := r.Writer.Create(ctx, child)
 	if !apierrors.IsAlreadyExists(err) {
-		return resolve.Fault{}, err
+		return err
 	}
 	stored, err := operation.Read(ctx, r.Live, child.Name)
 	if err != nil || stored.Labels[v1alpha3.ParentLabel] == string(op.UID) {
-		return resolve.Fault{}, err
+		return err
 	}
 	if owner := metav1.GetControllerOf(stored); owner != nil && stored.Labels[v1alpha3.ParentLabel] == string(owner.UID) {
 		parent, err := operation.Read(ctx, r.Live, owner.Name)
 		if apierrors.IsNotFound(err) || err == nil && parent.UID != owner.UID {
 			err = r.Writer.Delete(ctx, stored.MachineOperation, client.Preconditions{UID: &stored.UID})
-			return resolve.Faultf(resolve.Planning, "operation %s of an earlier rollout with this name has to end first", child.Name), client.IgnoreNotFound(err)
+			return cmp.Or(client.IgnoreNotFound(err), resolve.Waits.Because(resolve.Planning, "operation %s of an earlier rollout with this name has to end first", child.Name))
 		}
 		if err != nil {
-			return resolve.Fault{}, err
+			return err
 		}
 	}
-	return resolve.Faultf(resolve.ChildNameConflict, "a MachineOperation %q exists already and does not belong to this rollout; create a rollout with another name", child.Name), nil
+	return resolve.Fails.Because(resolve.ChildNameConflict, "a MachineOperation %q exists already and does not belong to this rollout; create a rollout with another name", child.Name)
 }
 
 // maxName is the maximum length of the name of an object.
@@ -135,32 +123,31 @@ func childName(rollout, machine string) string {
 }
 
 // children returns the operations of a rollout. The cache may lack new ones, and have deleted
-// ones: if their number is not the total, the API server decides.
+// ones: if their number is not the known one, the API server decides.
 func (r *Reconciler) children(ctx context.Context, op *operation.Record) ([]operation.Brief, error) {
 	children, err := operation.ChildrenOf(ctx, r.Cache, op.UID)
-	if err == nil && len(children) != int(op.Status.Summary.Total) {
+	if err == nil && len(children) != int(op.Status.Summary.Total-op.Status.Summary.Deleted) {
 		children, err = operation.Briefs(ctx, r.Live, client.MatchingLabels{v1alpha3.ParentLabel: string(op.UID)})
+	}
+	for i := range children {
+		children[i].Provider, _ = operation.ProviderOf(ctx, r.Cache, children[i]) // only for messages
 	}
 	return children, err
 }
 
-// release clears suspend, once, for each operation whose turn has come. Whoever suspends it
-// afterwards holds it.
-func (r *Reconciler) release(ctx context.Context, op *operation.Record, children []operation.Brief) error {
-	for _, child := range children {
-		if child.Released || child.Phase.Finished() || child.Machine > op.Status.Summary.Turn {
+// release clears suspend, once, for each operation whose turn has come. People can suspend it
+// again, and it keeps its place.
+func (r *Reconciler) release(ctx context.Context, op *operation.Record, active []operation.Brief) error {
+	for _, child := range active {
+		if child.Released {
 			continue
 		}
-		patch, err := json.Marshal(map[string]any{
-			"metadata": map[string]any{
-				"resourceVersion": child.ResourceVersion,
-				"annotations":     map[string]any{v1alpha3.ReleasedAnnotation: r.Clock.Now().UTC().Format(time.RFC3339)},
-			},
-			"spec": map[string]any{"suspend": false},
-		})
-		if err != nil {
+		// The turn is stored first: a process with an old cache still knows who may run.
+		if err := op.Write(ctx, r.Writer); err != nil {
 			return err
 		}
+		patch := fmt.Appendf(nil, `{"metadata":{"resourceVersion":%q,"annotations":{%q:%q}},"spec":{"suspend":false}}`,
+			child.ResourceVersion, v1alpha3.ReleasedAnnotation, r.Clock.Now().UTC().Format(time.RFC3339))
 		stored := &v1alpha3.MachineOperation{ObjectMeta: metav1.ObjectMeta{Name: child.Name}}
 		if err := r.Writer.Patch(ctx, stored, client.RawPatch(types.MergePatchType, patch)); client.IgnoreNotFound(err) != nil {
 			return err

@@ -21,12 +21,12 @@ var now = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 // children returns operations for the Machines 0, 1, ...: one for each letter.
 func children(states string) (all []operation.Brief) {
 	for i, state := range states {
-		child := operation.Brief{Name: fmt.Sprintf("r-%d", i), Machine: fmt.Sprint(i), Created: now, Frozen: true, Stage: "Frozen"}
+		child := operation.Brief{Name: fmt.Sprintf("r-%d", i), Machine: fmt.Sprint(i), Node: fmt.Sprint(i), Created: now, Completed: now, Frozen: true, Stage: "Frozen"}
 		switch state {
 		case 'u': // not planned yet
 			child.Frozen, child.Stage = false, ""
 		case 'o': // not planned, and too old
-			child.Frozen, child.Stage, child.Created = false, "", now.Add(-operation.MaxAge-time.Second)
+			child.Frozen, child.Stage, child.Created = false, "", now.Add(-resolve.MaxAge-time.Second)
 		case 'p': // planned, held or active
 		case 'c':
 			child.Phase, child.Stage = v1alpha3.OperationComplete, "Done"
@@ -47,6 +47,9 @@ func children(states string) (all []operation.Brief) {
 func rollout(states, turn string, spec *v1alpha3.Rollout) *v1alpha3.MachineOperation {
 	op := &v1alpha3.MachineOperation{Spec: v1alpha3.MachineOperationSpec{Rollout: spec}}
 	op.Status.Summary = &v1alpha3.OperationSummary{Total: int32(len(states)), Turn: turn}
+	for i, s := 0, op.Status.Summary; i < len(states) && fmt.Sprint(i) <= turn; i++ {
+		s.Active, s.ActiveMachines = s.Active+1, append(s.ActiveMachines, fmt.Sprint(i))
+	}
 	return op
 }
 
@@ -76,6 +79,7 @@ func TestNext(t *testing.T) {
 		"stopped, and one is being replaced":      {states: "cfpss", turn: "2", wantTurn: "2", stop: resolve.HostsFailed},
 		"stopped, and nothing is left":            {states: "cfsss", turn: "1", wantTurn: "1", stop: resolve.HostsFailed, ended: true},
 		"a deleted operation is a failure":        {states: "-pp", turn: "0", wantTurn: "0", stop: resolve.HostsFailed},
+		"one deleted before its turn is not":      {states: "c-p", turn: "0", wantTurn: "2"},
 		"a failure does not stop with Continue":   {states: "fpp", turn: "0", spec: goOn(nil), wantTurn: "1"},
 		"one failure of two with Continue":        {states: "fpp", turn: "0", spec: goOn(new(int32(2))), wantTurn: "1"},
 		"two failures of two with Continue":       {states: "ffp", turn: "1", spec: goOn(new(int32(2))), wantTurn: "1", stop: resolve.HostsFailed},
@@ -88,7 +92,7 @@ func TestNext(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			op := rollout(test.states, test.turn, test.spec)
 			op.Spec.Suspend = test.suspend
-			p := next(op, children(test.states), now)
+			p := next(op, children(test.states), nil, now)
 			require.Equal(t, test.wantTurn, p.summary.Turn)
 			require.Equal(t, test.stop, p.stop.Reason, p.stop.Message)
 			require.Equal(t, test.ended, p.ended)
@@ -102,7 +106,7 @@ func TestNext(t *testing.T) {
 // stored must not hide a failure.
 func TestNextWithOneMore(t *testing.T) {
 	op := rollout("fp", "0", nil)
-	p := next(op, children("fpp"), now)
+	p := next(op, children("fpp"), nil, now)
 	require.Equal(t, resolve.HostsFailed, p.stop.Reason)
 	require.EqualValues(t, 3, p.summary.Total)
 }
@@ -118,7 +122,7 @@ func TestNextWithOldData(t *testing.T) {
 		op := rollout(string(states), "", &v1alpha3.Rollout{MaxConcurrent: &concurrent})
 		seen := string(states)
 		for range 200 {
-			p := next(op, children(seen), now)
+			p := next(op, children(seen), nil, now)
 			op.Status.Summary = &p.summary
 			running := []int{}
 			for i, state := range states {
@@ -134,6 +138,52 @@ func TestNextWithOldData(t *testing.T) {
 				seen = string(states)
 			}
 		}
+	}
+}
+
+// A host stays counted when its operation is deleted.
+func TestCounts(t *testing.T) {
+	op := rollout("pppppp", "", &v1alpha3.Rollout{OnFailure: v1alpha3.ContinueOnFailure})
+	for _, step := range []struct {
+		states string
+		want   [3]int32 // complete, failed, skipped
+	}{
+		{"pppppf", [3]int32{0, 1, 0}},
+		{"cpppp-", [3]int32{1, 1, 0}},
+		{"pppppf", [3]int32{1, 1, 0}}, // an old cache
+		{"-c-pp-", [3]int32{2, 1, 1}},
+		{"----p-", [3]int32{2, 2, 1}},
+		{"----c-", [3]int32{3, 2, 1}},
+	} {
+		s := next(op, children(step.states), nil, now).summary
+		require.Equal(t, step.want, [3]int32{s.Complete, s.Failed, s.Skipped}, step.states)
+		op.Status.Summary = &s
+	}
+}
+
+func TestSummaryOfAnEarlierRelease(t *testing.T) {
+	op := rollout("ccpp", "", nil)
+	op.Status.Summary = &v1alpha3.OperationSummary{Total: 4, Complete: 2, Active: 1, Held: 1, Turn: "2"}
+	want := *op.Status.Summary
+	want.ActiveMachines = []string{"2"}
+	require.Equal(t, want, next(op, children("ccpp"), nil, now).summary)
+}
+
+func TestReplacedHostIsNotReady(t *testing.T) {
+	down := map[string]time.Time{"0": now.Add(time.Hour), "3": {}}
+	op := rollout("cppp", "0", &v1alpha3.Rollout{MaxConcurrent: new(intstr.FromInt(2))})
+	require.Equal(t, []string{"1"}, next(op, children("cppp"), down, now).summary.ActiveMachines, "it takes one of two places")
+
+	op.Spec.Rollout = nil
+	p := next(op, children("cppp"), down, now.Add(3*time.Hour))
+	require.Empty(t, p.active)
+	require.Empty(t, p.stop)
+	require.Equal(t, resolve.NodeNotReady, p.waiting(op).Reason)
+	for range 2 { // it is counted once
+		op.Status.Summary = &p.summary
+		p = next(op, children("cppp"), down, now.Add(3*time.Hour+time.Second))
+		require.Equal(t, resolve.HostsFailed, p.stop.Reason)
+		require.Equal(t, [2]int32{0, 1}, [2]int32{p.summary.Complete, p.summary.Failed})
 	}
 }
 

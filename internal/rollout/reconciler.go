@@ -10,34 +10,24 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/tools/events"
-	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
+	"unbounded-cloud.io/hostformat/internal/nodes"
 	"unbounded-cloud.io/hostformat/internal/operation"
 	"unbounded-cloud.io/hostformat/internal/resolve"
 )
 
 // Reconciler carries out rollouts. It replaces no host itself.
-type Reconciler struct {
-	// Live reads from the API server, Cache from a cache that may lag.
-	Live, Cache client.Reader
-	Writer      client.Client
-	Recorder    events.EventRecorder
-	Clock       clock.PassiveClock
-	// Schema reports whether the CRDs lack a field that the controller relies on.
-	Schema func(context.Context) error
-}
+type Reconciler struct{ operation.Controller }
 
 // SetupWithManager adds the controller to a manager, with a cache that has the fields of
 // operation.CacheOptions.
@@ -46,19 +36,24 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager) error {
 		b := operation.BriefOf(o)
 		return b.Kind == v1alpha3.HostReplace && b.Machine == ""
 	})
-	isChild := predicate.NewPredicateFuncs(func(o client.Object) bool { return o.GetLabels()[v1alpha3.ParentLabel] != "" })
+	readinessChanged := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+		return nodes.Ready(e.ObjectOld.(*corev1.Node)) != nodes.Ready(e.ObjectNew.(*corev1.Node))
+	}}
 	return ctrl.NewControllerManagedBy(mgr).
 		Named("rollout").
 		For(operation.New(), builder.WithPredicates(isRollout, predicate.GenerationChangedPredicate{})).
-		Watches(operation.New(), handler.EnqueueRequestsFromMapFunc(func(_ context.Context, child client.Object) []reconcile.Request {
-			owner := metav1.GetControllerOf(child)
-			if owner == nil {
-				return nil
-			}
-			return []reconcile.Request{{NamespacedName: types.NamespacedName{Name: owner.Name}}}
-		}), builder.WithPredicates(isChild)).
+		Owns(operation.New()).
+		Watches(&corev1.Node{}, handler.EnqueueRequestsFromMapFunc(r.unfinished), builder.WithPredicates(readinessChanged)).
 		WithOptions(controller.Options{RateLimiter: operation.RateLimiter()}).
 		Complete(r)
+}
+
+func (r *Reconciler) unfinished(ctx context.Context, _ client.Object) (requests []reconcile.Request) {
+	rollouts, _ := operation.UnfinishedRollouts(ctx, r.Cache)
+	for _, rollout := range rollouts {
+		requests = append(requests, reconcile.Request{NamespacedName: types.NamespacedName{Name: rollout.Name}})
+	}
+	return requests
 }
 
 // Reconcile takes a rollout one step further.
@@ -72,109 +67,65 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 	}
 	now := r.Clock.Now()
 	if op.Status.Phase.Finished() {
-		after, err := op.Expire(ctx, r.Writer, now)
-		return reconcile.Result{RequeueAfter: after}, err
+		return operation.Requeue(op.Expire(ctx, r.Writer, now))
 	}
+	if err = r.step(ctx, op, now); apierrors.IsConflict(err) {
+		return operation.Requeue(0, err)
+	}
+	o := resolve.ObjectionOf(err)
+	if o.Ends() {
+		op.SetCondition(v1alpha3.ConditionStopping, true, o.Reason, o.Message, now)
+	}
+	err = r.Store(ctx, op, o)
 	// Events of its operations start the next step. This is for what only time changes.
 	after := time.Minute
-	if err = r.step(ctx, op); err != nil && !apierrors.IsConflict(err) {
-		after, err = op.Retry(ctx, r.Writer, err, now)
+	if op.Status.Phase.Finished() || o.Found() && o.Reason != resolve.Suspended {
+		after = operation.Pause(op.WaitsSince(now), now)
 	}
-	if apierrors.IsConflict(err) {
-		return reconcile.Result{RequeueAfter: operation.Pause(now, now)}, nil
-	}
-	if op.Status.StartedAt == nil && !op.Spec.Suspend {
-		after = min(after, operation.Pause(op.CreationTimestamp.Time, now)) // the last plan may have come before the total
-	}
-	if err == nil && op.Status.Phase.Finished() {
-		r.report(op)
-		after, err = op.Expire(ctx, r.Writer, now)
-	}
-	return reconcile.Result{RequeueAfter: after}, err
+	return operation.Requeue(after, err)
 }
 
-// step creates the operations of a rollout, or lets the next ones start.
-func (r *Reconciler) step(ctx context.Context, op *operation.Record) error {
-	planned := op.Status.Summary != nil && op.Status.Summary.Total > 0
-	if fault := op.CopyFault(op.Status.Summary != nil); fault.Found() {
-		return r.fail(ctx, op, fault)
+// step creates the operations of a rollout, and lets the next ones start.
+func (r *Reconciler) step(ctx context.Context, op *operation.Record, now time.Time) error {
+	if err := resolve.Fails.On(resolve.RecordFault(op.MachineOperation, now)); err != nil {
+		return err
 	}
-	if !planned {
-		return r.create(ctx, op)
+	if op.Status.Summary == nil || op.Status.Summary.Total == 0 {
+		if err := r.create(ctx, op); err != nil {
+			return err
+		}
 	}
 	children, err := r.children(ctx, op)
 	if err != nil {
 		return err
 	}
-	now := r.Clock.Now()
-	p := next(op.MachineOperation, children, now)
-	op.Status.Summary = &p.summary
-	op.Status.Phase = v1alpha3.OperationPending
+	unready, err := operation.UnreadyNodes(ctx, r.Cache)
+	if err != nil {
+		return err
+	}
+	p := next(op.MachineOperation, children, unready, now)
+	op.Status.Summary, op.Status.Phase = &p.summary, v1alpha3.OperationPending
 	if p.summary.Turn != "" {
-		op.Status.Phase = v1alpha3.OperationInProgress
-		if op.Status.StartedAt == nil {
-			op.Status.StartedAt = operation.Timestamp(now)
-		}
+		op.Start(now)
+	}
+	if p.stop.Found() { // its operations read this, and end unless a provider has accepted them
+		op.SetCondition(v1alpha3.ConditionStopping, true, p.stop.Reason, p.stop.Message, now)
+	}
+	if err := r.release(ctx, op, p.active); err != nil {
+		return err
 	}
 	progress := fmt.Sprintf("%d of %d hosts replaced, %d failed, %d skipped", p.summary.Complete, p.summary.Total, p.summary.Failed, p.summary.Skipped)
-	op.Say(progress)
-	waits := true
-	switch {
-	case p.unplanned.Waiting != "":
-		op.Wait(resolve.Planning, fmt.Sprintf("%s; operation %s has no plan yet: %s", progress, p.unplanned.Name, p.unplanned.Waiting), now)
-	case p.unplanned.Name != "":
-		provider, _ := operation.ProviderOf(ctx, r.Cache, p.unplanned.Machine)
-		op.Wait(resolve.Planning, fmt.Sprintf("%s; the host of Machine %q has to be planned by a controller with its provider, %q", progress, p.unplanned.Machine, provider), now)
-	case op.Spec.Suspend:
-		op.Wait(resolve.Suspended, progress+"; set spec.suspend to false to continue", now)
-	default:
-		waits = false
-	}
-	stopping := meta.IsStatusConditionTrue(op.Status.Conditions, v1alpha3.ConditionStopping)
-	switch {
-	case p.stop.Found() && !stopping:
-		stop(op, p.stop, now)
-	case p.ended && p.stop.Found(), p.ended && p.summary.Failed > 0:
-		message := progress
-		if p.stop.Found() {
-			message += "; " + p.stop.Message
-		}
-		op.Finish(v1alpha3.OperationFailed, message, now)
+	switch waiting := p.waiting(op.MachineOperation); {
+	case p.ended && p.stop.Found():
+		return resolve.Fails.Because(p.stop.Reason, "%s; %s", progress, p.stop.Message)
+	case p.ended && p.summary.Failed > 0:
+		return resolve.Fails.Because(resolve.HostsFailed, "%s", progress)
 	case p.ended:
-		op.Finish(v1alpha3.OperationComplete, progress, now)
+		op.Finish(v1alpha3.OperationComplete, resolve.Done, progress, now)
+	case waiting.Found():
+		return resolve.Waits.Because(waiting.Reason, "%s; %s", progress, waiting.Message)
+	default:
+		op.Say(progress)
 	}
-	// The turn is stored before anybody's suspend is cleared: whoever reads old children
-	// later still knows who may run.
-	if err := op.Write(ctx, r.Writer); err != nil {
-		return err
-	}
-	if err := r.release(ctx, op, children); err != nil || waits {
-		return err
-	}
-	op.Proceed()
-	return op.Write(ctx, r.Writer)
-}
-
-// stop says why no further host is replaced. The operations of the rollout read this, and cancel
-// what no provider has accepted.
-func stop(op *operation.Record, fault resolve.Fault, now time.Time) {
-	meta.SetStatusCondition(&op.Status.Conditions, metav1.Condition{
-		Type: v1alpha3.ConditionStopping, Status: metav1.ConditionTrue, Reason: string(fault.Reason), Message: resolve.Cut(fault.Message, 1024), LastTransitionTime: metav1.NewTime(now),
-	})
-}
-
-// fail ends a rollout that has replaced no host.
-func (r *Reconciler) fail(ctx context.Context, op *operation.Record, fault resolve.Fault) error {
-	now := r.Clock.Now()
-	stop(op, fault, now)
-	op.Finish(v1alpha3.OperationFailed, fault.Message, now)
-	return op.Write(ctx, r.Writer)
-}
-
-func (r *Reconciler) report(op *operation.Record) {
-	kind, reason := corev1.EventTypeNormal, resolve.HostReplaceComplete
-	if op.Status.Phase == v1alpha3.OperationFailed {
-		kind, reason = corev1.EventTypeWarning, resolve.HostReplaceFailed
-	}
-	r.Recorder.Eventf(op.MachineOperation, nil, kind, string(reason), "Replace", "%s", resolve.Cut(op.Status.Message, 1000))
+	return nil
 }

@@ -3,10 +3,14 @@
 package versions
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -56,21 +60,51 @@ func pinnedVersion(ctx context.Context, reader client.Reader, configuration stri
 }
 
 func latestVersion(ctx context.Context, reader client.Reader, configuration string) (*v1alpha3.MachineConfigurationVersion, resolve.Fault, error) {
-	list := &v1alpha3.MachineConfigurationVersionList{}
-	if err := reader.List(ctx, list, client.MatchingLabels{v1alpha3.ConfigurationLabel: configuration}); err != nil {
-		return nil, resolve.Fault{}, fmt.Errorf("listing the versions of MachineConfiguration %q: %w", configuration, err)
+	all, err := List(ctx, reader, configuration)
+	if err != nil {
+		return nil, resolve.Fault{}, err
 	}
-	var latest *v1alpha3.MachineConfigurationVersion
-	for i := range list.Items {
-		version := &list.Items[i]
-		fits := version.Name == resolve.VersionName(configuration, int64(version.Spec.Version))
-		if fits && version.DeletionTimestamp == nil && (latest == nil || version.Spec.Version > latest.Spec.Version) {
-			latest = version
-		}
-	}
-	if latest == nil {
+	newest := slices.IndexFunc(all, func(version v1alpha3.MachineConfigurationVersion) bool { return version.DeletionTimestamp == nil })
+	if newest < 0 {
 		return nil, resolve.Faultf(resolve.VersionNotFound, "MachineConfiguration %q, which spec.configurationRef names, has no version (an object with the label %s=%s that is called \"%s-v<spec.version>\" and is not being deleted); create one, or correct the name",
 			configuration, v1alpha3.ConfigurationLabel, configuration, configuration), nil
 	}
-	return latest, resolve.Fault{}, nil
+	return &all[newest], resolve.Fault{}, nil
+}
+
+// List returns the versions of a configuration, newest first. A version whose name does not fit its
+// number is left out.
+func List(ctx context.Context, reader client.Reader, configuration string) ([]v1alpha3.MachineConfigurationVersion, error) {
+	list := &v1alpha3.MachineConfigurationVersionList{}
+	if err := reader.List(ctx, list, client.MatchingLabels{v1alpha3.ConfigurationLabel: configuration}); err != nil {
+		return nil, fmt.Errorf("listing the versions of MachineConfiguration %q: %w", configuration, err)
+	}
+	all := slices.DeleteFunc(list.Items, func(version v1alpha3.MachineConfigurationVersion) bool {
+		return version.Name != resolve.VersionName(configuration, int64(version.Spec.Version))
+	})
+	slices.SortFunc(all, func(a, b v1alpha3.MachineConfigurationVersion) int {
+		return cmp.Compare(b.Spec.Version, a.Spec.Version)
+	})
+	return all, nil
+}
+
+// Pending reports that a Machine uses the newest version of a configuration, and that this version
+// does not have the current template yet. One kubectl apply with a new template and an operation
+// would otherwise install the old image.
+func Pending(ctx context.Context, reader client.Reader, machine *v1alpha3.Machine) (resolve.Fault, error) {
+	ref, configuration := machine.Spec.ConfigurationRef, &v1alpha3.MachineConfiguration{}
+	if !resolve.NeedsVersion(machine) || ref.Version != nil || !resolve.NamesObject(ref.Name) {
+		return resolve.Fault{}, nil
+	}
+	if err := reader.Get(ctx, client.ObjectKey{Name: ref.Name}, configuration); err != nil {
+		return resolve.Fault{}, client.IgnoreNotFound(err)
+	}
+	switch current := meta.FindStatusCondition(configuration.Status.Conditions, v1alpha3.ConditionVersionCurrent); {
+	case current == nil || configuration.DeletionTimestamp != nil: // no controller creates its versions
+	case current.ObservedGeneration != configuration.Generation:
+		return resolve.Faultf(resolve.VersionPending, "MachineConfiguration %q has changed, and the controller machineconfiguration has not made a version of it yet", ref.Name), nil
+	case current.Status != metav1.ConditionTrue:
+		return resolve.Faultf(resolve.VersionPending, "MachineConfiguration %q has no version with its current template: %s", ref.Name, current.Message), nil
+	}
+	return resolve.Fault{}, nil
 }

@@ -49,7 +49,7 @@ spec:
 
         # All replicas report the same operations.
         - alert: HostformatOperationWaiting
-          expr: max by (reason) (hostformat_operations_waiting_seconds{reason!="Suspended"}) > 20 * 60
+          expr: max by (reason) (hostformat_operations_waiting_seconds{reason!~"Suspended|NotItsTurn"}) > 20 * 60
           labels: {severity: warning}
           annotations:
             summary: The replacement of a host makes no progress.

@@ -6,7 +6,7 @@ metadata:
 rules:
   - apiGroups: [unbounded-cloud.io]
     resources: [machines]
-    verbs: [get, list, watch] # watch: which Machines name one host
+    verbs: [get, list, watch] # watch: which Machines name one host or one Node
   - apiGroups: [unbounded-cloud.io]
     resources: [machineconfigurations]
     verbs: [get, list, watch]
@@ -17,14 +17,20 @@ rules:
     resources: [machineoperations]
     verbs: [get, list, watch, create, patch, delete] # create: one for each host of a rollout
   - apiGroups: [unbounded-cloud.io]
-    resources: [machineoperations/status, machineconfigurations/status, machineconfigurationversions/status]
+    resources: [machines/status, machineoperations/status, machineconfigurations/status, machineconfigurationversions/status]
     verbs: [patch]
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [get, patch] # patch: cordon and uncordon
+    verbs: [get, list, watch, patch] # watch: whether replaced hosts stay ready; patch: cordon and uncordon
+  - apiGroups: [""]
+    resources: [nodes/status]
+    verbs: [patch] # a wiped host is not ready
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims, persistentvolumes]
+    verbs: [get] # which attached volumes belong to pods that stay
   - apiGroups: [""]
     resources: [pods]
-    verbs: [list]
+    verbs: [list, delete] # delete: those that stayed on a wiped host
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]

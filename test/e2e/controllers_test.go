@@ -236,6 +236,7 @@ func finishedWithin(t *testing.T, c client, name string, wait time.Duration) *un
 		op, err = c.of("machineoperations").Get(context.Background(), name, metav1.GetOptions{})
 		if assert.NoError(collect, err) {
 			assert.Contains(collect, []string{"Complete", "Failed"}, phase(op), "%v", op.Object["status"])
+			assert.NotContains(collect, op.GetFinalizers(), "hostformat.unbounded-cloud.io/host-replace")
 		}
 	}, wait, wait/1000)
 	return op

@@ -438,12 +438,13 @@ func TestWaiting(t *testing.T) {
 	})
 
 	t.Run("a deleted operation whose provider another process has", func(t *testing.T) {
-		stop := startInProcess(t, ours, map[string]provider.Provider{"Hanging": &hanging{}}, nil)
+		called := &hanging{}
+		stop := startInProcess(t, ours, map[string]provider.Provider{"Hanging": called}, nil)
 		machine := uniqueName()
 		store(t, c, "machines", object(t, "machines", machine, "spec: {host: {external: {provider: Hanging}}}"))
 		name := newOperation(t, c, machine)
 		require.EventuallyWithT(t, func(collect *assert.CollectT) {
-			require.Equal(collect, "Calling", stage(get(collect, c, "machineoperations", name)))
+			require.Positive(collect, called.now.Load())
 		}, patience, interval)
 		require.NoError(t, c.of("machineoperations").Delete(t.Context(), name, metav1.DeleteOptions{}))
 		startInProcess(t, ours, newSimulated(t, ours, simulated.Options{}), nil)
@@ -800,11 +801,11 @@ func TestNodes(t *testing.T) {
 
 	t.Run("pods that end slowly, and a Node that nobody runs", func(t *testing.T) {
 		node := newNode(t, c, "")
-		newPod(t, c, node, node+"-slow", 30, nil)
+		newPod(t, c, node, node+"-slow", 1, nil)
 		name := newOperation(t, c, node)
 		op := awaits(t, c, name, "PodsTerminating")
 		require.Contains(t, message(op), node+"-slow")
-		_, err := clientset.CoreV1().Nodes().PatchStatus(t.Context(), node, []byte(`{"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}}`))
+		_, err := clientset.CoreV1().Nodes().PatchStatus(t.Context(), node, []byte(`{"status":{"conditions":[{"type":"Ready","status":"Unknown","lastTransitionTime":"2020-01-01T00:00:00Z"}]}}`))
 		require.NoError(t, err)
 		require.Equal(t, "Complete", phase(finished(t, c, name)))
 	})
@@ -892,6 +893,7 @@ func TestRecordsOfOthers(t *testing.T) {
 	})
 	for name, test := range map[string]struct{ target, stage, image string }{
 		"a snapshot":                     {"theirs: x, input: {hostImage: ' img-old '}", "Done", "img-old"},
+		"a snapshot with a stage":        {"theirs: x, stage: Frozen, input: {hostImage: img-old}", "Done", "img-old"},
 		"a snapshot without an image":    {"theirs: x, input: {}", "Done", ""},
 		"a snapshot that was acted upon": {"theirs: x, attempts: 1, input: {hostImage: img-old}", "LegacySnapshot", ""},
 		"a plan of another controller":   {"theirs: x, input: {hostImage: img-old, provisioningFormat: CloudInit}", "LegacySnapshot", ""},

@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
+	"unbounded-cloud.io/hostformat/internal/resolve"
 )
 
 // The ConfigMap with the records.
@@ -125,11 +127,7 @@ func (p *Provider) boot(ctx context.Context, id string, r Record) error {
 	if err := p.client.Get(ctx, client.ObjectKey{Name: r.Machine}, machine); client.IgnoreNotFound(err) != nil {
 		return err
 	}
-	name := r.Machine
-	if k := machine.Spec.Kubernetes; k != nil && k.NodeRef != nil {
-		name = k.NodeRef.Name
-	}
-	if err := p.client.Get(ctx, client.ObjectKey{Name: name}, node); err != nil {
+	if err := p.client.Get(ctx, client.ObjectKey{Name: cmp.Or(resolve.NodeNameOf(machine), r.Machine)}, node); err != nil {
 		return client.IgnoreNotFound(err)
 	}
 	bootID, ready := id, corev1.ConditionTrue

@@ -29,7 +29,7 @@ func ParseOptions(text string) (o Options, err error) {
 	for part := range strings.SplitSeq(text, ",") {
 		name, value, _ := strings.Cut(part, "=")
 		switch name {
-		case "":
+		case "", "forget-keys", "dir": // the first release had these two
 		case "delay":
 			o.Delay, err = time.ParseDuration(value)
 		case "duration":

@@ -121,7 +121,7 @@ func (all records) refuse(r provider.Replacement) error {
 	case r.Fence <= latest.Fence:
 		return provider.Permanent(fmt.Errorf("a later operation has replaced %s", hostOf(r)))
 	case time.Now().Before(latest.DoneAt):
-		return fmt.Errorf("%s is being installed for another operation", hostOf(r))
+		return provider.Refused(fmt.Errorf("%s is being installed for another operation", hostOf(r)))
 	}
 	return nil
 }
