@@ -52,6 +52,7 @@ func goCommand(t *testing.T, args ...string) string {
 // The chart installs the same objects as the overlay next to each file of values.
 func TestChart(t *testing.T) {
 	needsLocal(t)
+	needsKubectl(t, "1.31")
 	t.Parallel()
 	h := newHelm(t)
 	run := func(t *testing.T, command string) string {
@@ -68,9 +69,6 @@ func TestChart(t *testing.T) {
 			namespace := certs.Namespace
 			if filepath.Base(dir) == "another-namespace" {
 				namespace = "platform-hosts"
-				if strings.Contains(run(t, "kubectl version --client"), "v1.30.") {
-					t.Skip("needs kubectl 1.31 or newer")
-				}
 			}
 			want := objects(t, run(t, "kubectl kustomize --load-restrictor=LoadRestrictionsNone test/e2e/"+dir))
 			delete(want, "Namespace  "+namespace) // Helm creates it

@@ -49,6 +49,7 @@ func certManagerCRDs(t *testing.T) string {
 
 // Each overlay that the pages show, beside a checkout, does what they say.
 func TestOverlays(t *testing.T) {
+	needsKubectl(t, "1.31")
 	ours := ourCRDs.take(t)
 	const entry = "machines.validate.hostformat.unbounded-cloud.io"
 	rendered := func(page, heading string, changes ...string) string {
