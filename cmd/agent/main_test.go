@@ -32,6 +32,8 @@ func TestCommandLine(t *testing.T) {
 		"no config":     {[]string{"report"}, 2, "", "agent: --config must name the installation config\n"},
 		"missing":       {[]string{"report", "--config", filepath.Join(dir, "missing")}, 2, "", "agent: cannot use the installation config: open " + dir + "/missing: no such file or directory\n"},
 		"wrong config":  {[]string{"report", "--config", broken}, 2, "", `ProvisioningFormat "butane" is not supported: use cloud-init or ignition`},
+		"too large":     {[]string{"report", "--config", file("large", "MachineName: a\n#"+strings.Repeat("x", 1<<20))}, 2, "", "larger than 1 MiB"},
+		"pasted":        {[]string{"report", "--config", file("pasted", "MachineName: a\n\u00a0ProvisioningFormat: ignition")}, 2, "", "line 2 has a no-break space"},
 		"no kubeconfig": {[]string{"report", "--config", config, "--kubeconfig", filepath.Join(dir, "missing")}, 1, "", "agent: cannot configure access to the API server: "},
 		"no API server": {[]string{"report", "--config", config}, 1, "", "; set --kubeconfig\n"},
 	} {

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
+	"unbounded-cloud.io/hostformat/internal/textfile"
 )
 
 // Config is the installation config of a host.
@@ -37,9 +38,13 @@ var formats = map[string]v1alpha3.ProvisioningFormat{
 // warnings name those that differ from ours only in their case. An error about a value
 // says what is allowed.
 func parseConfig(text []byte) (config Config, warnings []string, err error) {
-	var content map[string]any
-	if err := yaml.UnmarshalStrict(text, &content); err != nil {
+	parsed, err := textfile.Parse(text, yaml.YAMLToJSONStrict)
+	if err != nil {
 		return Config{}, nil, fmt.Errorf("it must be an object in JSON or YAML: %w", err)
+	}
+	content, isObject := parsed.(map[string]any)
+	if parsed != nil && !isObject {
+		return Config{}, nil, errors.New("it must be an object in JSON or YAML")
 	}
 	for _, key := range slices.Sorted(maps.Keys(content)) {
 		for _, known := range []string{"MachineName", "ProvisioningFormat"} {

@@ -6,10 +6,15 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"unbounded-cloud.io/hostformat/internal/textfile"
 )
 
 // ErrConfig means that the installation config cannot be used.
 var ErrConfig = errors.New("cannot use the installation config")
+
+// maxConfigMiB limits the installation config. Parsing takes several times its size in memory.
+const maxConfigMiB = 1
 
 // Options are what a run of the agent needs.
 type Options struct {
@@ -35,9 +40,14 @@ type Options struct {
 // ErrConfig or ErrRefused if trying again is useless. After any other error, another
 // try can succeed: early in the boot of a host there may be no kubeconfig yet.
 func Run(ctx context.Context, options Options) error {
-	text, err := os.ReadFile(options.ConfigPath)
+	file, err := os.Open(options.ConfigPath)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	defer file.Close()
+	text, err := textfile.Read(file, maxConfigMiB)
+	if err != nil {
+		return fmt.Errorf("%w %s: %w; check that --config names the right file", ErrConfig, options.ConfigPath, err)
 	}
 	config, warnings, err := parseConfig(text)
 	for _, warning := range warnings {
