@@ -6,6 +6,7 @@ package local
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -178,6 +179,10 @@ func (c *Cluster) Command(ctx context.Context, args ...string) *exec.Cmd {
 
 // Kubectl runs kubectl and returns all that it prints, trimmed.
 func (c *Cluster) Kubectl(ctx context.Context, stdin []byte, args ...string) (string, error) {
+	// Older versions of kubectl take YAML that begins with a brace for JSON.
+	if bytes.HasPrefix(bytes.TrimSpace(stdin), []byte("{")) && json.NewDecoder(bytes.NewReader(stdin)).Decode(new(any)) != nil {
+		stdin = append([]byte("---\n"), stdin...)
+	}
 	cmd := c.Command(ctx, args...)
 	cmd.Stdin = bytes.NewReader(stdin)
 	out, err := cmd.CombinedOutput()
