@@ -45,6 +45,7 @@ var suspects = []struct {
 	{regexp.MustCompile(`(?m)^\t+`), "", "a tab; remove it"},
 	{regexp.MustCompile(`[“”„‘’]`), `"`, "typographic quotes; replace them with straight ones"},
 	{regexp.MustCompile(`[\x{200B}\x{FEFF}]`), "", "a zero-width space or a byte order mark; remove it"},
+	{regexp.MustCompile("(?m)^```.*"), "", "a Markdown fence; remove it"},
 	{regexp.MustCompile(`\x00`), "", "a NUL byte; save the file as UTF-8"},
 }
 

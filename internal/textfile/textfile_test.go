@@ -40,6 +40,7 @@ func TestParseNamesTheCause(t *testing.T) {
 		"{“a”: “secret”}":                       "line 1 has typographic quotes",
 		"a\x00:\x00 \x001\x00":                  "save the file as UTF-8",
 		"# an\u00a0innocent\tone\na: [secret":   "line 2: did not find expected",
+		"```yaml\na: secret\n```":               "line 1 has a Markdown fence",
 		"a: *secret":                            "neither YAML nor JSON",
 		"a: {{ secret }}":                       "neither YAML nor JSON",
 	} {
