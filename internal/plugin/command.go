@@ -1,29 +1,25 @@
 // Package plugin is the kubectl plugin. It decides nothing itself.
 //
-// replace.go creates an operation that is suspended, shows the plan that the controller has made
-// for it (plan.go), and lets it start. follow.go reads how far an operation is, and screen.go shows
-// it. explain.go asks package resolve about Machines, and judge.go asks package admission about
-// objects in clusters and files.
+// Each command has a file. Those that work on an operation read it with its hosts (view.go), and
+// show its plan (report.go, plan.go) or its progress (screen.go). audit and check share judge.go.
 package plugin
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
-	"k8s.io/cli-runtime/pkg/printers"
 	_ "k8s.io/client-go/plugin/pkg/client/auth" // the same logins as in kubectl
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -58,11 +54,11 @@ func Run(ctx context.Context, args []string, streams genericiooptions.IOStreams)
 		return int(code)
 	}
 	errs := []error{err}
-	if several, ok := errors.AsType[utilerrors.Aggregate](err); ok { // of several files
-		errs = several.Errors()
+	if several, ok := err.(interface{ Unwrap() []error }); ok { // of several files
+		errs = several.Unwrap()
 	}
 	for _, err := range errs {
-		fmt.Fprintln(streams.ErrOut, "error:", resolve.Cut(flat(err.Error()), 1000)) // it may contain a whole file
+		fmt.Fprintln(streams.ErrOut, "error:", resolve.Cut(flat(err.Error()), 1000))
 	}
 	return int(unknown)
 }
@@ -73,29 +69,32 @@ func newCommand(streams genericiooptions.IOStreams) *cobra.Command {
 		Short: "Replace hosts, and see what they are replaced with",
 		Long: `Replace hosts, and see what they are replaced with.
 
-Exit status: 0 yes, 1 no, 2 not known. Yes means that all hosts were replaced, or
-that nothing was found.`,
-		Example: `  kubectl hostformat replace -l rack=7 --max-concurrent=2   # plan, ask, replace
-  kubectl hostformat status                                 # follow the newest operation
-  kubectl hostformat suspend replace-rack-7-x2k9p           # touch no further host
-  kubectl hostformat resume replace-rack-7-x2k9p
-  kubectl delete mop replace-rack-7-x2k9p                   # abort it`,
+A Machine says which image its host is to get. To change that, edit
+spec.host.image with kubectl edit mach NAME, then replace the host.
+
+Exit status: 0 yes, 1 no, 2 not known. Yes means that all hosts were replaced,
+or that nothing was found.`,
+		Example: `  kubectl get mach --show-labels                  # list the Machines
+  kubectl hostformat history worker-1             # what a host ran before
+  kubectl hostformat replace -l rack=7            # plan, ask, replace
+  kubectl hostformat status                       # follow the newest operation
+  kubectl hostformat abort replace-rack-7-x2k9p   # stop it, or give up a host`,
 		Version:           version.String(),
 		Annotations:       map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl hostformat"},
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true}, // kubectl completes plugins itself
 	}
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 100 "))
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("%w; see %s --help", err, cmd.CommandPath())
 	})
 	p := &plugin{IOStreams: streams, config: genericclioptions.NewConfigFlags(true).WithDeprecatedPasswordFlag()}
-	p.config.Namespace = nil // our kinds have none
 	p.config.AddFlags(root.PersistentFlags())
 	root.PersistentFlags().VisitAll(func(f *pflag.Flag) { // the others are in the help of kubectl
 		f.Hidden = f.Name != "context" && f.Name != "kubeconfig"
 	})
-	root.AddCommand(newReplace(p), newStatus(p), newSuspend(p), newResume(p), newExplain(p), newAudit(p), newCheck(p))
+	root.AddCommand(newReplace(p), newStatus(p), newSuspend(p), newResume(p), newAbort(p), newHistory(p), newExplain(p), newAudit(p), newCheck(p))
 	return root
 }
 
@@ -108,20 +107,40 @@ type plugin struct {
 var scheme = runtime.NewScheme()
 
 func init() {
-	for _, add := range []func(*runtime.Scheme) error{v1alpha3.AddToScheme, corev1.AddToScheme, policyv1.AddToScheme} {
+	for _, add := range []func(*runtime.Scheme) error{v1alpha3.AddToScheme, corev1.AddToScheme, policyv1.AddToScheme, coordinationv1.AddToScheme} {
 		utilruntime.Must(add(scheme))
 	}
 }
 
 // connect returns a client of the cluster that the flags and the kubeconfig name.
-func (p *plugin) connect() (client.Client, error) {
+func (p *plugin) connect() (client.WithWatch, error) {
 	config, err := p.config.ToRESTConfig()
 	if err != nil {
 		return nil, err
 	}
 	config.QPS = -1
-	config.WarningHandler = rest.NewWarningWriter(p.ErrOut, rest.WarningWriterOptions{Deduplicate: true})
-	return client.New(config, client.Options{Scheme: scheme})
+	config.WarningHandler = warnings{rest.NewWarningWriter(p.ErrOut, rest.WarningWriterOptions{Deduplicate: true})}
+	return client.NewWithWatch(config, client.Options{Scheme: scheme})
+}
+
+// warnings drops those of manifests/standalone/deletion.yaml: abort says the same for each host.
+type warnings struct{ rest.WarningHandler }
+
+func (w warnings) HandleWarningHeader(code int, agent, text string) {
+	if !strings.Contains(text, "hostformat-deletion") {
+		w.WarningHandler.HandleWarningHeader(code, agent, text)
+	}
+}
+
+// connected runs a command with a client.
+func (p *plugin) connected(run func(context.Context, client.WithWatch, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		c, err := p.connect()
+		if err != nil {
+			return err
+		}
+		return run(cmd.Context(), c, args)
+	}
 }
 
 // names completes the names of objects.
@@ -139,22 +158,4 @@ func (p *plugin) names(kind string) cobra.CompletionFunc {
 		}
 		return names, cobra.ShellCompDirectiveNoFileComp
 	}
-}
-
-// flat returns a text for one line of a terminal. Any user may have written the content of
-// objects.
-func flat(text string) string {
-	return printers.EscapeTerminal(strings.Join(strings.Fields(text), " "))
-}
-
-// printTable prints rows of cells. The first one is the header.
-func printTable(out io.Writer, rows [][]string) error {
-	w := printers.GetNewTabWriter(out)
-	for _, row := range rows {
-		for i, cell := range row {
-			row[i] = flat(cell)
-		}
-		fmt.Fprintln(w, strings.Join(row, "\t"))
-	}
-	return w.Flush()
 }

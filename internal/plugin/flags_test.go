@@ -43,7 +43,8 @@ func TestAmbiguousCommandLines(t *testing.T) {
 		"replace -l a --max-failures=1 --max-failures=9":       `already set to "1"`,
 		"replace -l a --on-failure=Stop --on-failure=Continue": `already set to "Stop"`,
 		"replace a --dry-run --dry-run=false":                  "already set",
-		"check -k a -k b":                                      `already set to "a"`,
+		"replace a --dry-run=":                                 "must be server, client or none",
+		"replace a b":                                          "kubectl label mach a b",
 	} {
 		_, stderr, code := run(t, "", strings.Fields(line)...)
 		require.Equal(t, 2, code, line)

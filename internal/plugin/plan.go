@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
+	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
+	"unbounded-cloud.io/hostformat/internal/explain"
 	"unbounded-cloud.io/hostformat/internal/resolve"
 )
 
@@ -27,115 +26,126 @@ func awaitPlan(ctx context.Context, c client.Reader, name string, out io.Writer)
 		if err != nil || plan.planned() {
 			return plan, err
 		}
-		s.now("the controller is planning " + name)
-		for _, op := range append(plan.hosts, *plan.op) {
-			if waits := obstacle(&op); waits.Reason != "" && waits.Reason != string(resolve.Suspended) {
-				s.say(name, waits.Reason, cmp.Or(op.Spec.MachineRef, name)+": "+waits.Message)
-				break // many may have the same
-			}
+		why, waits := plan.unattended(ctx, c), obstacle(plan.op)
+		if i := slices.IndexFunc(plan.hosts, unplanned); i >= 0 { // many may wait for the same
+			waits = obstacle(&plan.hosts[i])
 		}
+		s.say(name, cmp.Or(why, waits.Reason), cmp.Or(why, waits.Message))
+		s.now("waiting for the plan of " + name)
 		if err := pause(ctx); err != nil {
 			return view{}, err
 		}
 	}
 }
 
-// planned reports whether the plan of a suspended operation is complete.
+// planned reports whether the plan of an operation is complete.
 func (v view) planned() bool {
-	spec, status := v.op.Spec, v.op.Status
-	if status.Phase.Finished() {
-		return true
+	counted := !v.isRollout() || v.op.Status.Summary != nil && v.op.Status.Summary.Total > 0
+	return finished(v.op) || counted && !slices.ContainsFunc(v.hosts, unplanned)
+}
+
+func unplanned(op v1alpha3.MachineOperation) bool {
+	input := targetOf(&op).Input
+	return !finished(&op) && (input == nil || input.ProvisioningFormat == "")
+}
+
+// draftPlan makes a plan from the Machines alone, for an operation that is not created.
+func draftPlan(ctx context.Context, c client.Reader, op *v1alpha3.MachineOperation) (view, error) {
+	fleet, err := explain.ReadFleet(ctx, c, false)
+	if err != nil {
+		return view{}, err
 	}
-	if spec.MachineSelector != nil && (status.Summary == nil || status.Summary.Total == 0) {
-		return false
+	explained, err := fleet.Operation(ctx, op, nil)
+	if err != nil {
+		return view{}, err
 	}
-	return !slices.ContainsFunc(v.hosts, func(op v1alpha3.MachineOperation) bool {
-		target := targetOf(&op)
-		if op.Status.Phase == v1alpha3.OperationFailed { // and so will the rollout, unless it goes on
-			return target.Stage != string(resolve.Skipped) && (spec.Rollout == nil || spec.Rollout.OnFailure != v1alpha3.ContinueOnFailure)
+	v := view{op: op}
+	if len(explained.Targets) == 0 {
+		op.Status.Phase, op.Status.Message = v1alpha3.OperationFailed, "no Machine matches "+subjectOf(op)
+	}
+	for _, t := range explained.Targets {
+		draft := v1alpha3.MachineOperation{Spec: v1alpha3.MachineOperationSpec{MachineRef: t.Machine}}
+		if m := t.Now; t.Refused == "" {
+			draft.Status.Targets = []v1alpha3.OperationTarget{{Input: &v1alpha3.OperationInput{
+				HostImage: m.Image, ProvisioningFormat: m.Format, Provider: m.Provider, ProviderID: m.ProviderID, NodeName: m.Node,
+			}}}
+		} else {
+			draft.Status.Phase, draft.Status.Message = v1alpha3.OperationFailed, t.Refused
 		}
-		return target.Input == nil || target.Input.ProvisioningFormat == ""
-	})
+		v.hosts = append(v.hosts, draft)
+	}
+	return v, nil
 }
 
 // printPlan shows what the operation would install on which hosts. It returns how many they are,
 // and how many others are refused.
-func (o *replaceOptions) printPlan(ctx context.Context, c client.Client, plan view) (hosts, refused int, err error) {
-	rows := [][]string{{"MACHINE", "IMAGE", "FORMAT", "NODE", "PODS TO EVICT"}}
-	var notes []string
-	budgets, current := exhausted(ctx, c), 0
-	countPods := cmp.Or(o.parameters["node"], resolve.DrainNode) == resolve.DrainNode
-	for _, op := range plan.hosts {
-		target := targetOf(&op)
-		spared := target.Stage == string(resolve.Skipped) && target.Input != nil // because another one is refused
+func printPlan(out io.Writer, r report) (hosts, refused int, err error) {
+	var rows [][]string
+	var notes, current []string
+	for _, h := range r.Hosts {
 		switch {
-		case op.Status.Phase == v1alpha3.OperationComplete:
-			current++
-			continue
-		case op.Status.Phase == v1alpha3.OperationFailed && !spared:
+		case h.Phase == v1alpha3.OperationComplete:
+			current = append(current, h.Machine+" ("+imageName(h.Image, h.Format)+")")
+		case h.Phase == v1alpha3.OperationFailed && h.Stage != string(resolve.Skipped):
 			refused++
-			notes = append(notes, fmt.Sprintf("%s is refused: %s", op.Spec.MachineRef, op.Status.Message))
-			continue
+			notes = append(notes, h.Machine+" is refused: "+h.Message)
+		case h.Format == "":
+			notes = append(notes, h.Machine+" is left out: "+h.Message)
+		default: // also if it is spared because another one is refused
+			rows = append(rows, h.row())
 		}
-		pods := ""
-		if countPods {
-			pods, err = evicted(ctx, c, target.Input.NodeName, budgets)
-		}
-		if apierrors.IsForbidden(err) {
-			countPods = false
-		} else if err != nil {
-			return 0, 0, err
-		}
-		rows = append(rows, []string{target.MachineRef, cmp.Or(target.Input.HostImage, "(current)"), string(target.Input.ProvisioningFormat), cmp.Or(target.Input.NodeName, "-"), pods})
 	}
-	if current > 0 {
-		notes = append(notes, fmt.Sprintf("%s up to date and left out; --reinstall includes them", counted(current, "host is", "hosts are")))
+	if current != nil {
+		notes = append(notes, fmt.Sprintf("%s up to date and left out, unless you add --reinstall: %s", counted(len(current), "host is", "hosts are"), strings.Join(current, ", ")))
 	}
-	if hosts = len(rows) - 1; hosts > 0 {
-		if !countPods {
-			for i := range rows {
-				rows[i] = rows[i][:4]
-			}
-		}
-		err = printTable(o.out, rows)
+	if len(rows) > 1 {
+		notes = append(notes, pace(specOf(r.MachineOperation).Rollout))
 	}
+	if len(r.Spec.Parameters) > 0 {
+		notes = append(notes, "Parameters: "+labels.Set(r.Spec.Parameters).String())
+	}
+	err = printTable(out, []string{"MACHINE", "INSTALLED -> NEW", "FORMAT", "NODE", "PODS TO EVICT", "HOST"}, rows)
 	for _, note := range notes {
-		fmt.Fprintln(o.out, flat(note))
+		printLine(out, "%s", note)
 	}
-	return hosts, refused, err
+	return len(rows), refused, err
 }
 
-// exhausted returns the disruption budgets that allow no eviction now, as far as the user may see
-// them.
-func exhausted(ctx context.Context, c client.Reader) []policyv1.PodDisruptionBudget {
-	budgets := &policyv1.PodDisruptionBudgetList{}
-	_ = c.List(ctx, budgets) // the plan is complete without them
-	return slices.DeleteFunc(budgets.Items, func(b policyv1.PodDisruptionBudget) bool { return b.Status.DisruptionsAllowed > 0 })
+func (h host) row() []string {
+	image, format, pods := "(unknown)", string(h.Format), ""
+	if was := h.Installed; was != nil {
+		if image = cmp.Or(was.Image, image); !was.Back && was.ProvisioningFormat != "" {
+			image += " (not back)"
+		}
+		if cmp.Or(was.ProvisioningFormat, h.Format) != h.Format {
+			format = string(was.ProvisioningFormat) + " -> " + format
+		}
+	}
+	if h.Pods != nil {
+		pods = strconv.Itoa(*h.Pods)
+	}
+	for _, budget := range h.Budgets {
+		pods += " (budget " + budget + " allows 0 now)"
+	}
+	return []string{h.Machine, image + " -> " + imageName(h.Image, h.Format), format, cmp.Or(h.Node, "-"), pods, h.Provider + " " + h.ProviderID}
 }
 
-// evicted says how many pods of a Node have to be evicted, and which budget denies that now.
-func evicted(ctx context.Context, c client.Reader, node string, exhausted []policyv1.PodDisruptionBudget) (string, error) {
-	if node == "" {
-		return "-", nil
+// pace says how a rollout proceeds.
+func pace(rollout *v1alpha3.Rollout) string {
+	text := "One host at a time."
+	if rollout != nil && rollout.MaxConcurrent != nil {
+		text = "One host first, then " + rollout.MaxConcurrent.String() + " at a time."
 	}
-	pods := &metav1.PartialObjectMetadataList{}
-	pods.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("PodList"))
-	if err := c.List(ctx, pods, client.MatchingFields{"spec.nodeName": node}); err != nil {
-		return "", err
+	if limit := failureLimit(rollout); limit > 0 {
+		return text + " The rollout stops after " + counted(limit, "failure.", "failures.")
 	}
-	count, held := 0, ""
-	for _, pod := range pods.Items {
-		owner := metav1.GetControllerOf(&pod)
-		if _, static := pod.Annotations[corev1.MirrorPodAnnotationKey]; static || owner != nil && owner.Kind == "DaemonSet" {
-			continue
-		}
-		count++
-		for _, budget := range exhausted {
-			selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
-			if err == nil && budget.Namespace == pod.Namespace && selector.Matches(labels.Set(pod.Labels)) {
-				held = fmt.Sprintf(" (budget %s/%s allows 0 now)", budget.Namespace, budget.Name)
-			}
-		}
+	return text + " The rollout continues after failures."
+}
+
+// failureLimit returns the number of failures that stops a rollout, or 0 if none does.
+func failureLimit(rollout *v1alpha3.Rollout) int {
+	if rollout == nil || rollout.OnFailure != v1alpha3.ContinueOnFailure {
+		return 1
 	}
-	return fmt.Sprint(count) + held, nil
+	return int(*cmp.Or(rollout.MaxFailures, new(int32)))
 }

@@ -7,52 +7,52 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/signal"
 	"regexp"
-	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
+	"unbounded-cloud.io/hostformat/internal/explain"
+	"unbounded-cloud.io/hostformat/internal/resolve"
 )
-
-var errEither = errors.New("name a Machine, or select Machines with -l")
 
 type replaceOptions struct {
 	*plugin
-	selector                     selector
-	maxConcurrent, onFailure     string
-	maxFailures                  int32
-	parameters                   map[string]string
-	reinstall, dryRun, yes, wait bool
-	timeout                      time.Duration
-	print                        *genericclioptions.PrintFlags
-	// out takes the text for people. With -o, standard output has only the operation.
-	out io.Writer
+	selector                            selector
+	maxConcurrent, onFailure            string
+	maxFailures                         int32
+	parameters                          map[string]string
+	dryRun                              dryRun
+	reinstall, yes, wait, managedFields bool
+	timeout                             time.Duration
+	output                              *output
+	out                                 io.Writer // takes the text for people
 }
 
 func newReplace(p *plugin) *cobra.Command {
-	o := &replaceOptions{plugin: p, print: genericclioptions.NewPrintFlags("").WithTypeSetter(scheme)}
-	o.print.TemplatePrinterFlags = nil
+	o := &replaceOptions{plugin: p}
 	cmd := &cobra.Command{
 		Use:   "replace (MACHINE | -l SELECTOR)",
 		Short: "Replace the hosts of Machines",
 		Long: `Replace the hosts of Machines: show the plan, ask, and follow the progress.
 
-The controller makes the plan, and checks what can be checked in advance. Until you say
-yes, nothing happens to a host, and any other answer deletes the operation. Ctrl-C leaves
-an operation running that has started.
+The controller makes the plan, and checks what can be checked in advance. Until
+you say yes, nothing happens to a host, and any other answer deletes the
+operation. After that, Ctrl-C only stops following it.
 
-With a selector, hosts are replaced one after another. Those that are up to date are left
-out: if some have failed, correct the cause, and run the same command again.
+With a selector, hosts are replaced one after another. Those that are up to date
+are left out: after a failure, correct the cause, and run the same command again.
 
-Exit status: 0 if all hosts were replaced or are up to date, 1 if not, 2 if it is not
-known.`,
+Exit status: 0 if all hosts were replaced or are up to date, 1 if not, 2 if it
+is not known.`,
 		Example: `  kubectl hostformat replace worker-1
   kubectl hostformat replace -l rack=7 --max-concurrent=2
   kubectl hostformat replace -l rack=7 --dry-run
@@ -66,12 +66,14 @@ known.`,
 	flags.StringVar(&o.onFailure, "on-failure", "", "Stop or Continue after a host has failed (default Stop)")
 	flags.Int32Var(&o.maxFailures, "max-failures", 0, "continue after a host has failed, until this `number` of them have")
 	flags.BoolVar(&o.reinstall, "reinstall", false, "include the hosts that are up to date")
-	flags.StringToStringVar(&o.parameters, "parameters", nil, "more spec.parameters of the operation, such as node=wait,nodeTimeout=1h")
-	flags.BoolVar(&o.dryRun, "dry-run", false, "only show the plan")
+	flags.StringToStringVar(&o.parameters, "parameters", nil, "`key=value` pairs: node (drain, wait or ignore), nodeTimeout, startTimeout, controlPlane")
+	flags.Var(&o.dryRun, "dry-run", "only show the plan: server asks the controller; client writes nothing, and with -o prints the manifest of the suspended operation")
+	flags.Lookup("dry-run").NoOptDefVal = "server"
 	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask")
 	flags.BoolVar(&o.wait, "wait", true, "follow the operation until it has ended")
-	flags.DurationVar(&o.timeout, "timeout", 0, "how long to wait, such as 2h; the operation goes on afterwards (default without a limit)")
-	o.print.AddFlags(cmd)
+	flags.BoolVar(&o.managedFields, "show-managed-fields", false, "keep the managedFields with -o")
+	addTimeout(cmd, &o.timeout)
+	o.output = addOutput(cmd, "kyaml", "name")
 	single(flags, "max-concurrent", "on-failure", "max-failures", "dry-run")
 	cmd.MarkFlagsMutuallyExclusive("on-failure", "max-failures")
 	_ = cmd.RegisterFlagCompletionFunc("on-failure", cobra.FixedCompletions([]string{string(v1alpha3.StopOnFailure), string(v1alpha3.ContinueOnFailure)}, cobra.ShellCompDirectiveNoFileComp))
@@ -83,13 +85,14 @@ func (o *replaceOptions) run(ctx context.Context, machines []string) error {
 	if err != nil {
 		return err
 	}
-	printer, err := o.print.ToPrinter()
-	if err != nil {
-		return err
+	o.out = o.output.text(o.IOStreams)
+	if fault := explain.ParameterFault(op.Spec.Parameters); fault.Found() {
+		printLine(o.out, "%s is refused: %s", subjectOf(op), fault.Message)
+		return no
 	}
-	o.out = o.Out
-	if *o.print.OutputFormat != "" {
-		o.out = o.ErrOut
+	if o.dryRun == "client" && !o.output.forPeople() {
+		op.SetGroupVersionKind(v1alpha3.GroupVersion.WithKind("MachineOperation"))
+		return o.output.print(o.Out, op)
 	}
 	c, err := o.connect()
 	if err != nil {
@@ -97,33 +100,67 @@ func (o *replaceOptions) run(ctx context.Context, machines []string) error {
 	}
 	ctx, cancel := withTimeout(ctx, o.timeout)
 	defer cancel()
-	// Strict: an older CRD would drop spec.suspend, and the operation would start.
-	if err := c.Create(ctx, op, client.FieldValidation(metav1.FieldValidationStrict)); err != nil {
-		return err
+	// No controller would answer for such a Machine.
+	if m := (&v1alpha3.Machine{}); len(machines) == 1 && c.Get(ctx, client.ObjectKey{Name: op.Spec.MachineRef}, m) == nil && resolve.HostOf(m).Provider == "" {
+		printLine(o.out, "%s is refused: it names no provider; set spec.host.external.provider", m.Name)
+		return no
 	}
-	approved, err := o.approve(ctx, c, op.Name)
+	v, started, err := o.propose(ctx, c, op)
 	switch {
-	case !approved:
-		defer func() { // it has touched nothing
-			if left := client.IgnoreNotFound(c.Delete(context.WithoutCancel(ctx), op)); left != nil {
-				fmt.Fprintf(o.ErrOut, "%s is suspended, and could not be deleted: %s\n", op.Name, flat(left.Error()))
-			}
-		}()
-		if ctx.Err() != nil {
-			err = fmt.Errorf("no host was replaced: %w", context.Cause(ctx))
-		}
-	case o.wait:
-		err = follow(ctx, c, op.Name, o.out)
-	default:
+	case started && o.wait:
+		v, err = follow(ctx, c, v, o.out, true)
+	case started:
 		fmt.Fprintf(o.out, "%[1]s has started. Follow it with: kubectl hostformat status %[1]s\n", op.Name)
+	case ctx.Err() != nil:
+		err = fmt.Errorf("no host was replaced: %w", context.Cause(ctx))
 	}
-	if *o.print.OutputFormat == "" {
+	if o.output.forPeople() || v.op == nil {
 		return err
 	}
-	if read := c.Get(context.WithoutCancel(ctx), client.ObjectKeyFromObject(op), op); read != nil {
-		return cmp.Or(err, read)
+	result := lastReport(ctx, c, v)
+	if o.managedFields {
+		result.ManagedFields = v.op.ManagedFields
 	}
-	return cmp.Or(err, printer.PrintObj(op, o.Out))
+	return cmp.Or(o.output.print(o.Out, result), err)
+}
+
+// propose creates a suspended operation, and either starts it or deletes it again.
+func (o *replaceOptions) propose(ctx context.Context, c client.Client, op *v1alpha3.MachineOperation) (plan view, started bool, err error) {
+	if o.dryRun == "client" {
+		if plan, err = draftPlan(ctx, c, op); err == nil {
+			_, err = o.approve(ctx, newReport(ctx, c, plan))
+			printLine(o.out, "The controller was not asked, and may refuse or leave out hosts: see --dry-run=server.")
+		}
+		return plan, false, err
+	}
+	// A lost SSH session sends SIGHUP more than once, or breaks the output.
+	lost := make(chan os.Signal, 1)
+	signal.Notify(lost, syscall.SIGHUP, syscall.SIGPIPE)
+	defer signal.Stop(lost)
+	write := func(request func(context.Context) error) error { // Ctrl-C would leave its result open
+		ctx, cancel := uninterrupted(ctx)
+		defer cancel()
+		return request(ctx)
+	}
+	// Strict: an older CRD would drop spec.suspend, and the operation would start.
+	if err := write(func(ctx context.Context) error {
+		return c.Create(ctx, op, client.FieldValidation(metav1.FieldValidationStrict))
+	}); err != nil {
+		return view{}, false, err
+	}
+	approved := false
+	if plan, err = awaitPlan(ctx, c, op.Name, o.out); err == nil {
+		approved, err = o.approve(ctx, newReport(ctx, c, plan))
+	}
+	if approved && ctx.Err() == nil {
+		if err = write(func(ctx context.Context) error { return patchSpec(ctx, c, plan.op, `{"suspend":false}`) }); err == nil {
+			return plan, true, nil
+		}
+	}
+	if left := write(func(ctx context.Context) error { return remove(ctx, c, op) }); left != nil {
+		printLine(o.ErrOut, "%s could not be deleted: %v", op.Name, left)
+	}
+	return plan, false, err
 }
 
 // These are left out of a selector for the name of its operation.
@@ -138,8 +175,10 @@ func (o *replaceOptions) operation(machines []string) (*v1alpha3.MachineOperatio
 	op := &v1alpha3.MachineOperation{Spec: v1alpha3.MachineOperationSpec{OperationKind: v1alpha3.HostReplace, Suspend: true, Parameters: o.parameters}}
 	subject := o.selector.String()
 	switch {
-	case len(machines) > 1, (len(machines) == 1) == (subject != ""):
-		return nil, errEither
+	case (len(machines) > 0) == (subject != ""):
+		return nil, errors.New("name a Machine, or select Machines with -l, but not both")
+	case len(machines) > 1:
+		return nil, fmt.Errorf("replace takes one Machine; for several, give them a label with kubectl label mach %s batch=NAME, then run kubectl hostformat replace -l batch=NAME", strings.Join(machines, " "))
 	case subject != "":
 		selector, err := o.selector.forOperation()
 		if err != nil {
@@ -171,39 +210,30 @@ func (o *replaceOptions) operation(machines []string) (*v1alpha3.MachineOperatio
 	return op, nil
 }
 
-// approve shows the plan of a suspended operation, and lets the operation start if the user
-// agrees. It reports whether it did.
-func (o *replaceOptions) approve(ctx context.Context, c client.Client, name string) (bool, error) {
-	plan, err := awaitPlan(ctx, c, name, o.out)
-	if err != nil {
-		return false, err
-	}
-	hosts, refused, err := o.printPlan(ctx, c, plan)
-	switch {
+// approve shows a plan, and reports whether it is to be carried out.
+func (o *replaceOptions) approve(ctx context.Context, plan report) (bool, error) {
+	hosts, refused, err := printPlan(o.out, plan)
+	switch limit := failureLimit(specOf(plan.MachineOperation).Rollout); {
 	case err != nil:
 		return false, err
-	case plan.op.Status.Phase == v1alpha3.OperationFailed && refused == 0:
-		fmt.Fprintln(o.out, flat(plan.op.Status.Message))
-		return false, no
-	case plan.op.Status.Phase == v1alpha3.OperationFailed && plan.op.Spec.MachineSelector != nil:
-		fmt.Fprintln(o.out, "No host was replaced. To replace the others nevertheless, use --on-failure=Continue.")
+	case plan.Status.Phase == v1alpha3.OperationFailed && refused == 0:
+		printLine(o.out, "%s", plan.Status.Message)
 		return false, no
 	case hosts == 0 && refused == 0:
-		fmt.Fprintln(o.out, "No host has to be replaced.")
+		printLine(o.out, "No host has to be replaced.")
 		return false, nil
-	case hosts == 0 || o.dryRun && refused > 0:
+	case hosts == 0:
+		printLine(o.out, "No host was replaced.")
 		return false, no
-	case o.dryRun:
-		return false, nil
-	case !o.yes:
-		agreed, err := o.ask(ctx, "Replace "+counted(hosts, "host? Everything on its disks", "hosts? Everything on their disks")+" is lost. [y/N] ")
-		if !agreed {
-			return false, cmp.Or(err, error(no))
-		}
+	case limit > 0 && refused >= limit:
+		printLine(o.out, "No host was replaced. To replace the others nevertheless, use --on-failure=Continue.")
+		return false, no
+	case o.dryRun != "" && refused > 0:
+		return false, no
+	case o.dryRun != "" || o.yes:
+		return o.dryRun == "", nil
 	}
-	// Ctrl-C would leave open whether the operation has started.
-	err = suspend(context.WithoutCancel(ctx), c, name, false)
-	return err == nil, err
+	return o.ask(ctx, "Replace "+counted(hosts, "host? Everything on its disks", "hosts? Everything on their disks")+" is lost. [y/N] ")
 }
 
 // ask reports whether the user agrees.
@@ -219,17 +249,17 @@ func (o *replaceOptions) ask(ctx context.Context, question string) (bool, error)
 		fmt.Fprintln(o.out)
 		return false, ctx.Err()
 	case answer := <-answered:
-		if agreed := slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer))); agreed {
-			return true, nil
+		if answer == "" || widthOf(o.out) == 0 { // no echo has ended the line
+			fmt.Fprintln(o.out)
 		}
-		fmt.Fprintln(o.out, "No host was replaced. To agree without a terminal, use --yes.")
-		return false, nil
+		switch word := strings.ToLower(strings.TrimSpace(answer)); {
+		case word == "y" || word == "yes":
+			return true, nil
+		case answer == "":
+			printLine(o.out, "No host was replaced: there was no answer. To agree in advance, use --yes.")
+		default:
+			printLine(o.out, "No host was replaced.")
+		}
+		return false, no
 	}
-}
-
-func counted(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

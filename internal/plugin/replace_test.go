@@ -37,7 +37,6 @@ func TestOperation(t *testing.T) {
 			}, ""},
 		"neither":          {replaceOptions{}, nil, "", v1alpha3.MachineOperationSpec{}, "name a Machine, or select Machines with -l"},
 		"both":             {replaceOptions{selector: selector{"a=b"}}, []string{"worker-1"}, "", v1alpha3.MachineOperationSpec{}, "name a Machine, or"},
-		"two Machines":     {replaceOptions{}, []string{"worker-1", "worker-2"}, "", v1alpha3.MachineOperationSpec{}, "name a Machine, or"},
 		"a wrong selector": {replaceOptions{selector: selector{"=7"}}, nil, "", v1alpha3.MachineOperationSpec{}, "-l: "},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -52,4 +51,10 @@ func TestOperation(t *testing.T) {
 			require.Equal(t, test.prefix, op.GenerateName)
 		})
 	}
+}
+
+func TestManifestWithoutACluster(t *testing.T) {
+	stdout, stderr, code := run(t, "", "replace", "-l", "rack=7", "-l", "role=db", "--dry-run=client", "-o", "yaml")
+	require.Zero(t, code, stderr)
+	require.Regexp(t, `(?s)kind: MachineOperation.*rack: "7"\s+role: db.*suspend: true`, stdout)
 }

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"os"
+	"slices"
 	"strings"
 	"time"
 
-	"golang.org/x/term"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
 
@@ -17,92 +16,125 @@ import (
 )
 
 // screen shows the progress of an operation. On a terminal, a host gets a line when it has ended
-// or is held up for long, and the line below them changes. Elsewhere, each step gets a line.
+// or is held up, and the line below them changes. Elsewhere, each step gets a line.
 type screen struct {
-	out      io.Writer
-	terminal *os.File          // nil if it is none
-	said     map[string]string // the last state of each operation that has a line
+	out     io.Writer
+	live    bool              // it has a line that changes
+	said    map[string]string // the last state of each subject
+	printed time.Time
 }
+
+const (
+	// heartbeat is the longest silence in a log. Some CI systems end jobs that print nothing.
+	heartbeat = 30 * time.Second
+	// moment is how long a host may wait before a terminal keeps the reason.
+	moment = 3 * time.Second
+)
 
 func newScreen(out io.Writer) *screen {
-	s := &screen{out: out, said: map[string]string{}}
-	if file, ok := out.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
-		s.terminal = file
-	}
-	return s
+	return &screen{out, widthOf(out) > 0, map[string]string{}, time.Now()}
 }
 
-// say prints a line that stays when the state of an operation has changed. An empty text prints
-// none.
-func (s *screen) say(operation, state, text string) {
-	if s.said[operation] != state && text != "" {
+// say prints a text that stays when the state of a subject has changed, and commands below it. An
+// empty text prints nothing.
+func (s *screen) say(subject, state, text string, commands ...string) {
+	if s.said[subject] != state && text != "" {
 		s.now("")
-		fmt.Fprintln(s.out, flat(text))
+		printLine(s.out, "%s", text)
+		for _, command := range commands {
+			fmt.Fprintln(s.out, "  "+command)
+		}
+		s.printed = time.Now()
 	}
-	s.said[operation] = state
+	s.said[subject] = state
 }
 
-// now replaces the line that changes.
+// now replaces the line that changes. A log gets it when nothing else has been printed for a while.
 func (s *screen) now(text string) {
-	if s.terminal == nil {
-		return
-	}
-	width, _, err := term.GetSize(int(s.terminal.Fd()))
-	if err != nil || width < 2 {
-		width = 80
-	}
-	line := []rune(flat(text))
-	fmt.Fprintf(s.out, "\r%-*s", width-1, string(line[:min(len(line), width-1)]))
-	if text == "" {
-		fmt.Fprint(s.out, "\r")
+	if room := widthOf(s.out) - 1; s.live && room > 0 {
+		fmt.Fprintf(s.out, "\r%-*.*s\r", room, room, flat(text))
+	} else if text != "" && time.Since(s.printed) >= heartbeat {
+		printLine(s.out, "%s", text)
+		s.printed = time.Now()
 	}
 }
 
 // show shows how far an operation is.
 func (s *screen) show(v view) {
-	var sentences, words []string // about the hosts that are in progress
+	var waiting, working []string
 	for _, op := range v.hosts {
-		waits, stage := obstacle(&op), targetOf(&op).Stage
+		waits, stage, machine := obstacle(&op), targetOf(&op).Stage, op.Spec.MachineRef
 		text := progress(&op, waits)
-		if text == "" {
+		if text == "" || v.isRollout() && beforeItsTurn(&op) && !finished(&op) {
 			continue
 		}
-		text = op.Spec.MachineRef + ": " + text
-		if op.Status.Phase.Finished() || s.terminal == nil || waits.Reason != "" && time.Since(waits.LastTransitionTime.Time) > time.Minute {
-			s.say(op.Name, string(op.Status.Phase)+stage+waits.Reason, text)
+		if finished(&op) || !s.live || waits.Reason != "" && time.Since(waits.LastTransitionTime.Time) > moment {
+			s.say(op.Name, fmt.Sprint(op.Status.Phase, stage, waits.Reason, suspended(&op)), machine+": "+text, helpFor(&op)...)
 		}
-		if !op.Status.Phase.Finished() {
-			sentences, words = append(sentences, text), append(words, op.Spec.MachineRef+" "+cmp.Or(waits.Reason, stage))
+		switch {
+		case finished(&op):
+		case waits.Reason != "":
+			waiting = append(waiting, waits.Reason+": "+machine+";")
+		default:
+			working = append(working, stage+": "+machine+";")
 		}
 	}
-	now := elapsed(v.op)
-	if v.op.Spec.MachineSelector != nil {
-		waits := obstacle(v.op)
-		if v.op.Status.Phase.Finished() {
-			waits = metav1.Condition{Reason: string(v.op.Status.Phase), Message: v.op.Status.Message}
+	total := elapsed(v.op)
+	if v.isRollout() {
+		switch waits := obstacle(v.op); {
+		case finished(v.op):
+			s.say(v.op.Name, "finished", v.op.Status.Message)
+		case suspended(v.op):
+			s.say(v.op.Name, "held", v.op.Name+" is suspended, and starts no host until it is resumed", helpFor(v.op)...)
+			waiting = append(waiting, "Suspended;")
+		default:
+			s.say(v.op.Name, waits.Reason, waits.Message)
 		}
-		s.say(v.op.Name, waits.Reason, waits.Message)
 		if summary := v.op.Status.Summary; summary != nil {
-			now = fmt.Sprintf("%d of %d replaced in %s %s", summary.Complete, summary.Total, now, waits.Reason)
+			total = fmt.Sprintf("%d of %d replaced in %s", summary.Complete, summary.Total, total)
 		}
 	}
-	if len(sentences) > 1 { // there is no room for them
-		sentences = []string{strings.Join(words, ", ")}
-	}
-	s.now(strings.Join(append([]string{strings.TrimSpace(now)}, sentences...), "; "))
+	// The reasons come first, since a narrow terminal cuts the line.
+	s.now(strings.TrimSuffix(strings.Join(slices.Concat(waiting, []string{total + ";"}, working), " "), ";"))
 }
 
-// progress says how far a host is; nothing if its turn has not come.
-func progress(op *v1alpha3.MachineOperation, waits metav1.Condition) string {
-	held := op.Labels[v1alpha3.ParentLabel] != "" && op.Annotations[v1alpha3.ReleasedAnnotation] == ""
+// leave says how an operation is left that has not ended.
+func (s *screen) leave(v view) {
+	s.now("")
+	state, change := "goes on", "Suspend it:  kubectl hostformat suspend"
+	if suspended(v.op) {
+		state, change = "stays suspended", "Resume it:   kubectl hostformat resume"
+	}
+	fmt.Fprintf(s.out, `%[1]s %[2]s.
+Follow it:   kubectl hostformat status %[1]s
+%[3]s %[1]s
+Abort it:    kubectl hostformat abort %[1]s
+`, v.op.Name, state, change)
+}
+
+// helpFor returns the command that ends the wait of an operation, if there is one.
+func helpFor(op *v1alpha3.MachineOperation) []string {
 	switch {
-	case targetOf(op).Stage == string(resolve.Skipped):
+	case suspended(op):
+		return []string{"To continue: kubectl hostformat resume " + op.Name}
+	case obstacle(op).Reason == string(resolve.NodeNotReady):
+		return []string{"To give it up: kubectl hostformat abort " + op.Name}
+	}
+	return nil
+}
+
+// progress says how far a host is; nothing if it is about to start.
+func progress(op *v1alpha3.MachineOperation, waits metav1.Condition) string {
+	switch {
+	case skipped(op):
 		return op.Status.Message
 	case op.Status.Phase == v1alpha3.OperationComplete:
 		return "replaced in " + elapsed(op)
 	case op.Status.Phase == v1alpha3.OperationFailed:
 		return "failed: " + op.Status.Message
-	case held || waits.Reason == "" && op.Status.StartedAt == nil:
+	case suspended(op) && targetOf(op).Attempts == 0:
+		return "its operation is suspended"
+	case waits.Reason == "" && op.Status.StartedAt == nil:
 		return ""
 	}
 	return cmp.Or(waits.Message, op.Status.Message)

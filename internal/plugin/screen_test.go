@@ -41,10 +41,10 @@ func TestProgressInALog(t *testing.T) {
 		{host("a", complete, "Done", "the host was replaced"), host("b", running, "Draining", "pod x cannot be evicted\x1b[2J\r\n", "DisruptionBudget")},
 		{host("a", complete, "Done", "the host was replaced"), host("b", failed, "StartTimeout", "not in time")},
 	} {
-		s.show(view{rollout, hosts})
+		s.show(view{op: rollout, hosts: hosts})
 	}
 	rollout.Status.Phase, rollout.Status.Message = failed, "1 of 2 hosts replaced"
-	s.show(view{rollout, nil})
+	s.show(view{op: rollout})
 	require.Equal(t, `a: 10%
 a: replaced in 4m10s
 b: 3 pods have to end

@@ -37,6 +37,18 @@ func plugin(t *testing.T, cluster *local.Cluster, stdin string, args ...string) 
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
+// answers runs a command line of the plugin, checks its exit code, and returns standard output,
+// which has to match the patterns.
+func answers(t *testing.T, cluster *local.Cluster, code int, line string, patterns ...string) string {
+	t.Helper()
+	stdout, stderr, got := plugin(t, cluster, "", strings.Fields(line)...)
+	require.Equal(t, code, got, "%s: %s%s", line, stdout, stderr)
+	for _, pattern := range patterns {
+		require.Regexp(t, "(?s)"+pattern, stdout, line)
+	}
+	return stdout
+}
+
 // terminal is a pseudo-terminal on which the plugin runs.
 type terminal struct {
 	*os.File
@@ -48,9 +60,14 @@ type terminal struct {
 
 func onTerminal(t *testing.T, cluster *local.Cluster, args ...string) *terminal {
 	t.Helper()
+	return onTerminalOf(t, 160, cluster, args...)
+}
+
+func onTerminalOf(t *testing.T, columns uint16, cluster *local.Cluster, args ...string) *terminal {
+	t.Helper()
 	cmd := exec.CommandContext(t.Context(), cluster.Program("kubectl-hostformat"), args...)
 	cmd.Env = cluster.Command(t.Context()).Env
-	file, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 24, Cols: 160})
+	file, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 24, Cols: columns})
 	require.NoError(t, err)
 	s := &terminal{File: file, cmd: cmd, ended: make(chan struct{})}
 	go func() {
@@ -139,13 +156,14 @@ func TestReplaceOnATerminal(t *testing.T) {
 		s.types(t, answer)
 		require.Equal(t, code, s.ends(t), s.text())
 		require.Contains(t, strings.ToLower(s.text()), "no host was replaced")
+		require.NotContains(t, s.text(), "--yes")
 		require.Empty(t, operations(t, c, rack))
 	}
 
 	s := onTerminal(t, ours, "replace", "-l", "example.com/rack="+rack, "--max-concurrent=2")
 	s.awaits(t, "[y/N] ")
-	require.Regexp(t, nodes[0]+` +img-m +CloudInit +`+nodes[0]+` +1\r\n`, s.text())
-	require.Regexp(t, nodes[1]+` +img-m +CloudInit +`+nodes[1]+` +1 \(budget default/`+rack+` allows 0 now\)\r\n`, s.text())
+	require.Regexp(t, nodes[0]+` +\(unknown\) -> img-m +CloudInit +`+nodes[0]+` +1 +Simulated `, s.text())
+	require.Regexp(t, nodes[1]+` +\(unknown\) -> img-m +CloudInit +`+nodes[1]+` +1 \(budget default/`+rack+` allows 0 now\)`, s.text())
 	s.types(t, "y\n")
 	s.awaits(t, nodes[0]+": replaced in ")
 	s.awaits(t, nodes[1]+": pod default/"+rack+"-guarded cannot be evicted")
@@ -165,7 +183,7 @@ func TestReplaceOnATerminal(t *testing.T) {
 	_, _, code = plugin(t, ours, "", "suspend", name)
 	require.Zero(t, code)
 	s = onTerminal(t, ours, "status", name)
-	s.awaits(t, "set spec.suspend")
+	s.awaits(t, "kubectl hostformat resume "+name)
 	_, _, code = plugin(t, ours, "", "resume", name)
 	require.Zero(t, code)
 	require.NoError(t, budgets.Delete(t.Context(), rack, metav1.DeleteOptions{}))
@@ -190,6 +208,11 @@ func TestReplaceInAPipe(t *testing.T) {
 	mixed, refused := newFleet(t, c, "img-1", "img-2")
 	_, err := c.of("machines").Patch(t.Context(), refused[1], types.MergePatchType, []byte(`{"spec":{"host":{"provisioningFormat":"Ignition"}}}`), metav1.PatchOptions{})
 	require.NoError(t, err)
+	hopeless, all := newFleet(t, c, "img-1", "img-2")
+	for _, name := range all {
+		require.NoError(t, patchSpec(t, c, name, `{"host":{"provisioningFormat":"Ignition"}}`))
+	}
+	bare := store(t, c, "machines", object(t, "machines", uniqueName(), "spec: {}")).GetName()
 	good, lost, ignition := machine("img-m", "CloudInit"), machine("never-returns", "CloudInit"), machine("img-m", "Ignition")
 	for _, test := range []struct {
 		name, stdin, subject string
@@ -199,6 +222,12 @@ func TestReplaceInAPipe(t *testing.T) {
 		left                 int // operations for the subject
 	}{
 		{"a dry run", "", good, []string{"--dry-run"}, 0, []string{"img-m"}, 0},
+		{"a dry run on the server", "", good, []string{"--dry-run=server", "-n", "default", "--yes"}, 0, []string{"-> img-m"}, 0},
+		{"a dry run on the client", "", "rack=" + mixed, []string{"--dry-run=client", "--yes"}, 1, []string{"-> img-1", refused[1] + " is refused"}, 0},
+		{"a misspelt parameter", "", good, []string{"--parameters=nodes=wait", "--dry-run"}, 1, []string{"nodes", "nodeTimeout"}, 0},
+		{"two selectors", "", "rack=" + rack, []string{"-l", "rack in (x," + mixed + ")", "--dry-run"}, 1, []string{"no Machine matches"}, 0},
+		{"every host is refused", "", "rack=" + hopeless, []string{"--yes"}, 1, []string{all[0] + " is refused", all[1] + " is refused", "No host was replaced.\n"}, 0},
+		{"no provider", "", bare, []string{"--yes", "--timeout=1m"}, 1, []string{"names no provider"}, 0},
 		{"nobody answers", "", good, nil, 1, []string{"use --yes"}, 0},
 		{"no permission", "", good, []string{"--as=stranger"}, 2, []string{`User "stranger" cannot create resource "machineoperations"`}, 0},
 		{"a wrong value", "", good, []string{"--max-concurrent=none"}, 2, []string{"spec.rollout.maxConcurrent"}, 0},
@@ -230,7 +259,7 @@ func TestReplaceInAPipe(t *testing.T) {
 	t.Cleanup(func() { _, _ = ours.Kubectl(context.Background(), nil, "delete", "clusterrolebinding", rack) })
 	require.EventuallyWithT(t, func(collect *assert.CollectT) {
 		stdout, stderr, _ := plugin(t, ours, "", "replace", good, "--dry-run", "--as=operator")
-		assert.Regexp(collect, `FORMAT +NODE *\n`+good+` +img-m +CloudInit +`+good+` *\n$`, stdout, "without the pods, which this user may not list: %s", stderr)
+		assert.Regexp(collect, `FORMAT +NODE +HOST\n`+good+` +img-m -> img-m +CloudInit +`+good+` +Simulated `, stdout, "without the pods, which this user may not list: %s", stderr)
 	}, patience, interval)
 
 	stdout, stderr, code := plugin(t, ours, "", "replace", good, "--yes", "--reinstall", "-o", "name")
@@ -254,6 +283,11 @@ func TestExplain(t *testing.T) {
 	require.Equal(t, 1, code, stdout)
 	require.Regexp(t, machines[1]+` +img-2 +Ignition +refused: the image boots with Ignition`, stdout)
 	require.Equal(t, 3, strings.Count(stdout, "\n"))
+	answers(t, ours, 1, "explain --all -n default -o json", `^\[.*"name": "`+machines[0]+`".*"lease": "host-`)
+
+	require.NoError(t, patchSpec(t, c, machines[1], `{"kubernetes":{"nodeRef":{"name":"`+machines[0]+`"}}}`))
+	answers(t, ours, 1, "explain machine/"+machines[0], "both name Node")
+	answers(t, ours, 1, "audit --chunk-size=50 -o yaml", `name: `+machines[0]+`\s+rule: NodeShared`, `name: `+machines[1]+`\s+rule: NodeShared`)
 }
 
 // What was stored while no webhook ran is found later.
@@ -268,4 +302,8 @@ func TestAudit(t *testing.T) {
 	stdout, stderr, code := plugin(t, ours, "", "audit")
 	require.Equal(t, 1, code, stderr)
 	require.Contains(t, stdout, "Machine/"+name+": spec.host.image: has surrounding whitespace")
+
+	unknown := store(t, c, "machines", object(t, "machines", uniqueName(), "spec: {}")).GetName()
+	require.NotContains(t, answers(t, ours, 1, "audit"), unknown+":")
+	answers(t, ours, 1, "audit --require-format", name+": spec.host.provisioningFormat: Required value", unknown+`: [^\n]*requireFormat`)
 }

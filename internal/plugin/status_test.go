@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
@@ -18,20 +20,37 @@ import (
 
 // answers is an API server that answers one question after another, and repeats the last answer.
 type answers struct {
-	client.Reader
+	client.WithWatch
 	phases []any // of an operation, or errors
 }
 
-func (a *answers) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+func (a *answers) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
 	answer := a.phases[0]
 	a.phases = a.phases[min(1, len(a.phases)-1):]
 	if err, ok := answer.(error); ok {
 		return err
 	}
-	op := into.(*v1alpha3.MachineOperation)
-	op.Name, op.Spec.MachineRef, op.Status.Phase = key.Name, "worker-1", answer.(v1alpha3.OperationPhase)
+	op := v1alpha3.MachineOperation{}
+	op.Name, op.Spec.MachineRef, op.Status.Phase = "a", "worker-1", answer.(v1alpha3.OperationPhase)
 	op.Status.StartedAt = &metav1.Time{Time: time.Now()}
+	into.(*v1alpha3.MachineOperationList).Items = []v1alpha3.MachineOperation{op}
 	return nil
+}
+
+func (*answers) Watch(context.Context, client.ObjectList, ...client.ListOption) (watch.Interface, error) {
+	return watch.NewEmptyWatch(), nil
+}
+
+func (a *answers) follow(t *testing.T, timeout time.Duration) (string, error) {
+	t.Helper()
+	ctx, cancel := withTimeout(t.Context(), timeout)
+	defer cancel()
+	var out bytes.Buffer
+	v, err := look(ctx, a, "a")
+	if err == nil {
+		_, err = follow(ctx, a, v, &out, true)
+	}
+	return out.String(), err
 }
 
 func TestFollow(t *testing.T) {
@@ -53,24 +72,20 @@ func TestFollow(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var out bytes.Buffer
-				ctx, cancel := withTimeout(t.Context(), time.Hour)
-				defer cancel()
-				require.Equal(t, test.err, follow(ctx, &answers{phases: test.phases}, "a", &out))
-				require.Contains(t, out.String(), test.says)
+				out, err := (&answers{phases: test.phases}).follow(t, time.Hour)
+				require.Equal(t, test.err, err)
+				require.Contains(t, out, test.says)
 			})
 		})
 	}
 }
 
-// Without a controller, somebody has to learn of it.
-func TestNobodyPlans(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var out bytes.Buffer
-		ctx, cancel := withTimeout(t.Context(), time.Minute)
-		defer cancel()
-		_, err := awaitPlan(ctx, &answers{phases: []any{v1alpha3.OperationPhase("")}}, "a", &out)
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Equal(t, "worker-1: no controller has taken the operation yet; one must run that has the provider of the Machine\n", out.String())
-	})
+func TestALogGetsALineEachMinute(t *testing.T) {
+	for _, then := range []any{v1alpha3.OperationInProgress, errors.New("connection refused")} {
+		synctest.Test(t, func(t *testing.T) {
+			out, _ := (&answers{phases: []any{v1alpha3.OperationInProgress, then}}).follow(t, time.Hour)
+			require.GreaterOrEqual(t, strings.Count(out, "\n"), 60)
+			require.Less(t, strings.Count(out, "\n"), 200)
+		})
+	}
 }
