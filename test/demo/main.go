@@ -70,19 +70,6 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	return nil
 }
 
-// fleet is what the tour finds: Machines with Nodes, and a pod with a disruption budget.
-const fleet = `
-apiVersion: v1
-kind: Node
-metadata: {name: NAME}
----
-apiVersion: unbounded-cloud.io/v1alpha3
-kind: Machine
-metadata: {name: NAME, labels: {rack: "RACK"}}
-spec: {host: {image: "IMAGE", provisioningFormat: CloudInit, external: {provider: Simulated, providerID: bay-of-NAME}}}
----
-`
-
 const pod = `
 apiVersion: v1
 kind: Pod
@@ -94,22 +81,20 @@ kind: PodDisruptionBudget
 metadata: {name: web}
 spec: {minAvailable: 1, selector: {matchLabels: {app: web}}}`
 
-// prepare creates the fleet, and does what kubelets would do.
+// prepare creates what the tour finds: Machines with Nodes, and a running pod with a disruption budget.
 func prepare(ctx context.Context, cluster *local.Cluster) error {
-	manifest, ready := "", `{"status":{"conditions":[{"type":"Ready","status":"True"}],"nodeInfo":{"bootID":"first"}}}`
-	commands := [][]string{}
-	for _, machine := range [][3]string{{"worker-4", "3", "acme/os/plain-24:v3"}, {"worker-5", "7", "never-returns"}, {"worker-6", "7", "never-returns"}, {"worker-7", "7", "never-returns"}} {
-		manifest += strings.NewReplacer("NAME", machine[0], "RACK", machine[1], "IMAGE", machine[2]).Replace(fleet)
-		commands = append(commands, []string{"patch", "node", machine[0], "--subresource=status", "-p", ready})
+	if err := cluster.AddHosts(ctx, "3", "acme/os/plain-24:v3", "worker-4"); err != nil {
+		return err
 	}
-	commands = append(commands, []string{"patch", "pod", "web-1", "--subresource=status", "-p", `{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}`})
-	if out, err := cluster.Kubectl(ctx, []byte(manifest+pod), "create", "-f", "-"); err != nil {
+	if err := cluster.AddHosts(ctx, "7", "never-returns", "worker-5", "worker-6", "worker-7"); err != nil {
+		return err
+	}
+	if out, err := cluster.Kubectl(ctx, []byte(pod), "create", "-f", "-"); err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}
-	for _, command := range commands {
-		if out, err := cluster.Kubectl(ctx, nil, command...); err != nil {
-			return fmt.Errorf("%w: %s", err, out)
-		}
+	const running = `{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}`
+	if out, err := cluster.Kubectl(ctx, nil, "patch", "pod", "web-1", "--subresource=status", "-p", running); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
 	}
 	return nil
 }

@@ -41,16 +41,6 @@ apiVersion: unbounded-cloud.io/v1alpha3
 kind: MachineOperation
 metadata: {name: replace-all}
 spec: {operationKind: HostReplace, machineSelector: {}}`
-
-	rollout = `
-apiVersion: unbounded-cloud.io/v1alpha3
-kind: MachineOperation
-metadata: {name: rack-7}
-spec:
-  operationKind: HostReplace
-  machineSelector: {matchLabels: {rack: "7"}}
-  rollout: {maxConcurrent: 2}
-  parameters: {nodeTimeout: 5s}`
 )
 
 var tour = []chapter{
@@ -99,13 +89,13 @@ var tour = []chapter{
 		{why: "... and a later edit of the Machine does not change it either.",
 			args: `patch mach worker-4 --type=merge -p '{"spec":{"host":{"image":"acme/os/other:v9","provisioningFormat":"Ignition"}}}'`, says: []string{"patched"}},
 		{why: "The approval.",
-			args: `patch mop replace-worker-4 --type=merge -p '{"spec":{"suspend":false}}'`, says: []string{"patched"}},
+			args: "hostformat resume replace-worker-4", says: []string{"resumed"}},
 		{args: "wait mop replace-worker-4 --for 'jsonpath={.status.conditions[?(@.type==\"Waiting\")].reason}=DisruptionBudget' --timeout=60s", why: "The Node is drained first, and a disruption budget protects the pod.", says: []string{"condition met"}},
 		{why: "The operation says what holds it up.",
 			args: "get mop replace-worker-4 -o 'jsonpath={.status.message}'", says: []string{"pod default/web-1 cannot be evicted"}},
 		{why: "Without the budget, the pod is evicted, and the host is wiped and installed.",
 			args: "delete pdb web", says: []string{"deleted"}},
-		{args: "wait mop replace-worker-4 --for 'jsonpath={.status.completedAt}' --timeout=60s", why: "The operation is complete when the Node is back.", says: []string{"condition met"}},
+		{args: "hostformat status --timeout=2m", why: "The operation is complete when the Node is back.", says: []string{"worker-4: replaced in"}},
 		{args: "get mop replace-worker-4", why: "It has installed the frozen pair.", says: []string{"acme/os/plain-24:v3", "Complete"}},
 		{args: "get node worker-4", why: "The Node is ready and schedulable.", says: []string{"Ready"}, not: []string{"NotReady", "SchedulingDisabled"}},
 	}},
@@ -115,10 +105,14 @@ var tour = []chapter{
 			says: []string{"spec.machineSelector: Required value: must select by at least one label because an empty selector would replace every host of the fleet"}},
 		{why: "Three hosts get an image that installs, and never joins the cluster.",
 			args: "get mach -l rack=7", says: []string{"worker-5", "worker-6", "worker-7", "never-returns"}},
-		{why: "The first host is replaced alone, whatever the pace.",
-			args: "create -f -", stdin: rollout, says: []string{"created"}},
-		{args: "wait mop rack-7 --for 'jsonpath={.status.completedAt}' --timeout=120s", why: "The others wait until it is back.", says: []string{"condition met"}},
-		{args: "get mop rack-7 -o 'jsonpath={.status.message}'", why: "It does not come back, and the others are spared.", says: []string{"0 of 3 hosts replaced, 1 failed, 2 skipped"}},
-		{args: "get mop", why: "Each host has an operation of its own.", says: []string{"NodeTimeout", "Skipped"}},
+		{why: "The first host is replaced alone, whatever the pace. It does not come back, and the others are spared.",
+			args: "hostformat replace -l rack=7 --max-concurrent=2 --parameters nodeTimeout=5s --yes", refused: true,
+			says: []string{"0 of 3 hosts replaced, 1 failed, 2 skipped"}},
+		{why: "The image is corrected.",
+			args: `patch mach worker-5 worker-6 worker-7 --type=merge -p '{"spec":{"host":{"image":"acme/os/plain-24:v3"}}}'`, says: []string{"patched"}},
+		{why: "The plan shows what is installed, and what will be. This time, all hosts come back.",
+			args: "hostformat replace -l rack=7 --max-concurrent=2 --yes", says: []string{"never-returns (not back) -> acme/os/plain-24:v3", "3 of 3 hosts replaced"}},
+		{why: "The Machine remembers both replacements.",
+			args: "hostformat history worker-5", says: []string{"never-returns", "acme/os/plain-24:v3"}},
 	}},
 }
