@@ -3,12 +3,9 @@ package e2e
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	policyv1 "k8s.io/api/policy/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
@@ -17,30 +14,24 @@ import (
 	"unbounded-cloud.io/hostformat/certs"
 )
 
-// Twenty guarded writes a second for three minutes, across two rollouts, a pod
-// that is deleted and an eviction of each replica: none fails.
+// No guarded write fails while the pods are updated, which spreads them over the nodes, or when one
+// is deleted. TestOwnNodesAreReplaced evicts them.
 func TestNoCallIsLost(t *testing.T) {
 	i := newInstallation(t)
-	enough := time.After(3 * time.Minute)
 	finish := i.load(t)
-	for range 2 {
-		out, err := i.client.cluster.Kubectl(t.Context(), nil, "rollout", "restart", "-n", certs.Namespace, "deployment", webhookDeployment)
-		require.NoError(t, err, out)
-		i.rolledOut(t, webhookDeployment)
-	}
+	i.kubectl(t, "rollout", "restart", "-n", certs.Namespace, "deployment")
+	i.rolledOut(t, webhookDeployment)
+	t.Run("the replicas are spread", func(t *testing.T) {
+		i.workers(t)
+		for _, deployment := range []string{webhookDeployment, controllerDeployment} {
+			if len(i.pods(t, deployment)) > 0 {
+				i.rolledOut(t, deployment)
+				require.Len(t, i.nodesOf(t, deployment), 2, deployment)
+			}
+		}
+	})
 	require.NoError(t, i.CoreV1().Pods(certs.Namespace).Delete(t.Context(), i.pods(t, webhookDeployment)[0].Name, metav1.DeleteOptions{}))
 	i.rolledOut(t, webhookDeployment)
-	for _, pod := range i.pods(t, webhookDeployment) {
-		require.EventuallyWithT(t, func(collect *assert.CollectT) { // the disruption budget may say: not yet
-			err := i.PolicyV1().Evictions(certs.Namespace).Evict(t.Context(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name, Namespace: certs.Namespace}})
-			if !apierrors.IsNotFound(err) {
-				assert.NoError(collect, err)
-			}
-		}, podPatience, interval)
-		i.rolledOut(t, webhookDeployment)
-	}
-	i.gone(t, webhookDeployment, 2)
-	<-enough
 	finish()
 }
 

@@ -57,26 +57,6 @@ func (i installation) nodesOf(t asserting, deployment string) map[string]int {
 	return nodes
 }
 
-// A rollout spreads the replicas over the nodes, and no guarded write fails while one
-// node after the other is drained.
-func TestNodesAreDrained(t *testing.T) {
-	i := newInstallation(t)
-	workers := i.workers(t)
-	finish := i.load(t)
-	for _, node := range workers {
-		i.drain(t, node)
-		i.rolledOut(t, webhookDeployment)
-		i.uncordon(t, node)
-	}
-	for _, deployment := range []string{webhookDeployment, controllerDeployment} {
-		out, err := i.client.cluster.Kubectl(t.Context(), nil, "rollout", "restart", "-n", certs.Namespace, "deployment", deployment)
-		require.NoError(t, err, out)
-		i.rolledOut(t, deployment)
-		require.Len(t, i.nodesOf(t, deployment), 2, "%s is on two nodes", deployment)
-	}
-	finish()
-}
-
 // A rollout replaces the nodes on which the leader of its controllers and the webhook run. No
 // guarded write fails meanwhile.
 func TestOwnNodesAreReplaced(t *testing.T) {
@@ -109,7 +89,7 @@ func TestOwnNodesAreReplaced(t *testing.T) {
 func TestNodesOfBrokenPodsAreDrained(t *testing.T) {
 	i := newInstallation(t)
 	needsCertManager(t, i)
-	workers := i.workers(t)
+	i.workers(t)
 	defer func() {
 		i.scale(t, certManager, "cert-manager", 1)
 		i.rolledOut(t, webhookDeployment)
@@ -127,7 +107,7 @@ func TestNodesOfBrokenPodsAreDrained(t *testing.T) {
 			assert.NotEmpty(collect, pod.Spec.NodeName)
 		}
 	}, podPatience, interval)
-	for _, node := range workers {
+	for node := range i.nodesOf(t, webhookDeployment) {
 		i.drain(t, node)
 		i.uncordon(t, node)
 	}

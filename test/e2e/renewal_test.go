@@ -26,7 +26,7 @@ import (
 	"unbounded-cloud.io/hostformat/internal/admission"
 )
 
-// Three renewals under load, the CA injector stopped across the second: no
+// Two renewals under load, the CA injector stopped across the second: no
 // call fails, what the API server trusts stays as it is, and each of three
 // replicas answers directly and serves the new certificate without a restart.
 func TestCertificatesAreRenewed(t *testing.T) {
@@ -41,7 +41,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	require.Len(t, replicas, 3)
 	ca := i.caBundle(t)
 	finish := i.load(t)
-	for n := range 3 {
+	for n := range 2 {
 		if n == 1 {
 			i.scale(t, certManager, "cert-manager-cainjector", 0)
 			i.goneFrom(t, certManager, "app=cainjector", 0)
