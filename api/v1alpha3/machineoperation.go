@@ -89,7 +89,7 @@ type MachineOperationSpec struct {
 	// MachineSelector selects the Machines to act on by their labels. For a
 	// HostReplace it must not be empty, because an empty selector selects the
 	// whole fleet. An operation is created for each Machine that matches.
-	// +kubebuilder:validation:XValidation:rule="self.?matchLabels.orValue({}) in [oldSelf.?matchLabels.orValue({})] && (has(self.matchExpressions) ? self.matchExpressions : []).map(e, has(e.values) && e.values.size() > 0 ? dyn(e) : dyn([e.key, e.operator])) in [(has(oldSelf.matchExpressions) ? oldSelf.matchExpressions : []).map(e, has(e.values) && e.values.size() > 0 ? dyn(e) : dyn([e.key, e.operator]))]",message="may not change; create a new MachineOperation instead"
+	// +kubebuilder:validation:XValidation:rule="self.?matchLabels.orValue({}) in [oldSelf.?matchLabels.orValue({})] && (has(self.matchExpressions) ? self.matchExpressions : []).map(e, has(e.values) && e.values.size() > 0 ? dyn([e]) : dyn([e.key, e.operator])) in [(has(oldSelf.matchExpressions) ? oldSelf.matchExpressions : []).map(e, has(e.values) && e.values.size() > 0 ? dyn([e]) : dyn([e.key, e.operator]))]",message="may not change; create a new MachineOperation instead"
 	// +optional
 	MachineSelector *metav1.LabelSelector `json:"machineSelector,omitempty"`
 
@@ -272,6 +272,7 @@ type OperationTarget struct {
 
 	// Stage is the current step (Frozen, Draining, Calling, Installing, Returning or
 	// Done), the reason of a failure, or Skipped if the host was left as it is.
+	// +kubebuilder:validation:XValidation:rule="self != 'CallingProvider' || oldSelf == 'CallingProvider'",message="the controller of the first release may not begin a host because it ignores spec.suspend; upgrade it"
 	// +optional
 	Stage string `json:"stage,omitempty"`
 

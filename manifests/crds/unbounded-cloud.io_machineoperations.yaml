@@ -138,10 +138,10 @@ spec:
                 - message: may not change; create a new MachineOperation instead
                   rule: 'self.?matchLabels.orValue({}) in [oldSelf.?matchLabels.orValue({})]
                     && (has(self.matchExpressions) ? self.matchExpressions : []).map(e,
-                    has(e.values) && e.values.size() > 0 ? dyn(e) : dyn([e.key, e.operator]))
-                    in [(has(oldSelf.matchExpressions) ? oldSelf.matchExpressions
-                    : []).map(e, has(e.values) && e.values.size() > 0 ? dyn(e) : dyn([e.key,
-                    e.operator]))]'
+                    has(e.values) && e.values.size() > 0 ? dyn([e]) : dyn([e.key,
+                    e.operator])) in [(has(oldSelf.matchExpressions) ? oldSelf.matchExpressions
+                    : []).map(e, has(e.values) && e.values.size() > 0 ? dyn([e]) :
+                    dyn([e.key, e.operator]))]'
               operationKind:
                 description: OperationKind is the action. hostformat executes only
                   HostReplace.
@@ -573,6 +573,10 @@ spec:
                         Stage is the current step (Frozen, Draining, Calling, Installing, Returning or
                         Done), the reason of a failure, or Skipped if the host was left as it is.
                       type: string
+                      x-kubernetes-validations:
+                      - message: the controller of the first release may not begin
+                          a host because it ignores spec.suspend; upgrade it
+                        rule: self != 'CallingProvider' || oldSelf == 'CallingProvider'
                     startedAt:
                       description: StartedAt is when work on the host began.
                       format: date-time
