@@ -23,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -48,9 +49,12 @@ type Reconciler struct {
 
 // SetupWithManager adds the controller to a manager.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager) error {
+	handedOver := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+		return latestOf(e.ObjectOld.(*unstructured.Unstructured)) == 0 && latestOf(e.ObjectNew.(*unstructured.Unstructured)) > 0
+	}}
 	return ctrl.NewControllerManagedBy(mgr).
 		Named(ControllerName).
-		For(object("MachineConfiguration"), builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}))).
+		For(object("MachineConfiguration"), builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, handedOver))).
 		Watches(object("MachineConfigurationVersion"), handler.EnqueueRequestsFromMapFunc(configurationOf)).
 		WithOptions(controller.Options{
 			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](time.Second, 5*time.Minute),
@@ -97,7 +101,7 @@ var errByHand = errors.New("the versions are kept by hand")
 
 // update creates or changes a version, if necessary.
 func (r *Reconciler) update(ctx context.Context, configuration *unstructured.Unstructured) error {
-	latest, _, _ := unstructured.NestedInt64(configuration.Object, "status", "latestVersion")
+	latest := latestOf(configuration)
 	if latest == 0 && configuration.GetLabels()[v1alpha3.RestoreLabel] != "" {
 		return errStatusLost
 	}
@@ -210,6 +214,11 @@ func (r *Reconciler) writeStatus(ctx context.Context, configuration *unstructure
 		return err
 	}
 	return r.Writer.Status().Patch(ctx, configuration, client.RawPatch(types.MergePatchType, patch))
+}
+
+func latestOf(configuration *unstructured.Unstructured) int64 {
+	latest, _, _ := unstructured.NestedInt64(configuration.Object, "status", "latestVersion")
+	return latest
 }
 
 func object(kind string) *unstructured.Unstructured {
