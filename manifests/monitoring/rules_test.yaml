@@ -16,6 +16,7 @@ tests:
       - {series: 'hostformat_operations_without_controller{provider="Metal3", pod="a"}', values: 0x60}
       - {series: 'hostformat_operations_without_controller{provider="Metal3", pod="b"}', values: 3x60}
       - {series: 'hostformat_operations_waiting_seconds{reason="Suspended"}', values: 0+60x60}
+      - {series: 'hostformat_operations_waiting_seconds{reason="NotItsTurn"}', values: 0+60x60}
       - {series: 'hostformat_operations_waiting_seconds{reason="PodsTerminating"}', values: 0+60x19 0+60x19 0x20}
       - {series: 'hostformat_operations_finished_total{phase="Failed"}', values: 2x60}
       - {series: 'hostformat_operations_finished_total{phase="Complete"}', values: 0+1x60}
