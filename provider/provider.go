@@ -1,6 +1,6 @@
 // Package provider defines what hostformat needs of a provider: a system that
-// reinstalls hosts. Implement Provider, test it with package providertest, and run it
-// with package app.
+// reinstalls hosts. Implement Provider or, better, Checker, test it with package
+// providertest, and run it with package app.
 //
 // # What a provider guarantees
 //
@@ -55,11 +55,6 @@ import (
 // spec.host.external.provider. Calls can come from several goroutines and processes at
 // the same time.
 type Provider interface {
-	// Check returns the error that Replace would return now, and changes nothing. The
-	// controller calls it when it plans a replacement, then without user data, and before
-	// it evicts the pods of the host.
-	Check(ctx context.Context, r Replacement) error
-
 	// Replace starts the installation of a host, and returns an identifier for Poll. If
 	// the key is known, it starts nothing, and returns the identifier that it returned
 	// before. After a call without an answer, the controller repeats it with the same key.
