@@ -116,3 +116,19 @@ func TestDenialOfManyTargets(t *testing.T) {
 	was := status("Pending", strings.Split(strings.Repeat("{hostImage: a},", 20)+"{}", ",")...)
 	require.Len(t, post(t, ValidatePath, request(t, "machineoperations/status", was, "{}")).Result.Details.Causes, 10)
 }
+
+// Typed clients drop what is empty in a selector. They must still be able to remove a finalizer.
+func TestSpellingsOfSelector(t *testing.T) {
+	const spec = "spec: {operationKind: HostReplace, machineSelector: {%s}}"
+	for long, short := range map[string]string{
+		"matchExpressions: [{key: a, operator: Exists, values: []}]":      "matchExpressions: [{key: a, operator: Exists}]",
+		"matchExpressions: [{key: a, operator: Exists}], matchLabels: {}": "matchExpressions: [{key: a, operator: Exists}]",
+		"matchExpressions: [], matchLabels: {a: b}":                       "matchLabels: {a: b}",
+	} {
+		for was, now := range map[string]string{long: short, short: long} {
+			r := request(t, "machineoperations", fmt.Sprintf(spec, was), fmt.Sprintf(spec, now))
+			require.True(t, post(t, ValidatePath, r).Allowed, was)
+			requireCRDAllows(t, "machineoperations", r)
+		}
+	}
+}
