@@ -178,26 +178,27 @@ func TestNoVersion(t *testing.T) {
 	})
 	t.Run("the numbers are used up", func(t *testing.T) {
 		name := uniqueName()
-		version(name+"-v2147483647", "{spec: {version: 2147483647}, status: {deployed: true}}")
 		store(t, c, "machineconfigurations", object(t, "machineconfigurations", name, template))
+		current(name, 1)
+		writeStatus(t, c, "machineconfigurations", object(t, "machineconfigurations", name, "status: {latestVersion: 2147483647}"))
+		require.NoError(t, c.of("machineconfigurationversions").Delete(t.Context(), name+"-v1", metav1.DeleteOptions{}))
 		says(name, "VersionRefused: ")
 		says(name, "spec.version")
 	})
 	t.Run("the template is refused, and uses up no numbers", func(t *testing.T) {
 		require.NoError(t, cluster.RemoveWebhook(t.Context()))
 		name := uniqueName()
-		version(name+"-v1", "{spec: {version: 1}, status: {deployed: true}}")
 		store(t, c, "machineconfigurations", object(t, "machineconfigurations", name, `spec: {template: {host: {image: "img\u200b"}}}`))
-		current(name, 2) // created while there was no webhook
+		current(name, 1) // created while there was no webhook
 		require.NoError(t, cluster.InstallWebhook(t.Context()))
-		writeStatus(t, c, "machineconfigurationversions", object(t, "machineconfigurationversions", name+"-v2", "status: {deployed: true}"))
+		writeStatus(t, c, "machineconfigurationversions", object(t, "machineconfigurationversions", name+"-v1", "status: {deployed: true}"))
 		_, err := c.of("machineconfigurations").Patch(t.Context(), name, types.MergePatchType, []byte(`{"spec":{"template":{"host":{"provisioningFormat":"CloudInit"}}}}`), metav1.PatchOptions{})
 		require.NoError(t, err)
 		says(name, "VersionRefused: ")
 		says(name, "spec.template.host.image")
 		_, err = c.of("machineconfigurations").Patch(t.Context(), name, types.MergePatchType, []byte(`{"spec":{"template":{"host":{"image":"img-t"}}}}`), metav1.PatchOptions{})
 		require.NoError(t, err)
-		current(name, 3)
+		current(name, 2)
 	})
 	t.Run("the status was lost in a restore", func(t *testing.T) {
 		name := uniqueName()
