@@ -36,7 +36,7 @@ func (r *Reconciler) install(ctx context.Context, op *operation.Record) error {
 		err = r.reportDown(ctx, op.Target(), node)
 	}
 	switch {
-	case err != nil:
+	case err != nil && op.DeletionTimestamp == nil: // nothing but the provider holds up a deletion
 		return err
 	case progress.State == provider.Failed:
 		return resolve.Fails.Because(resolve.ProviderFailed, "%s", cmp.Or(progress.Message, "the installation has failed"))

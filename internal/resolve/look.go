@@ -118,7 +118,7 @@ func (f Facts) machine() error {
 	case HostOf(m).Provider == "":
 		return Fails.Because(NoProvider, "Machine %q names no provider; set spec.host.external.provider, or exclude it with the selector", m.Name)
 	case f.Target.Input.NodeName != NodeNameOf(m) && (f.Target.Input.NodeName != "" || f.NodeToPlan() != ""):
-		return Fails.Because(MachineChanged, "the Machine has the Node %q, and the plan was made for %s; create a new operation", NodeNameOf(m), cmp.Or(f.Target.Input.NodeName, "no Node"))
+		return Fails.Because(MachineChanged, "the Machine names Node %q, and the plan was made for %s; create a new operation", NodeNameOf(m), cmp.Or(f.Target.Input.NodeName, "no Node"))
 	}
 	return nil
 }
