@@ -45,7 +45,8 @@ archive() {
 	# The checksums of the tool differ on each machine that builds it.
 	cyclonedx-gomod bin -json -std -noserial -notimestamp -version "$VERSION" "$dir/$name$exe" \
 		| sed '/^    "tools": \[/,/^    \],/d' > "$dir/sbom.cdx.json"
-	go-licenses save "./cmd/$command" --force --save_path="$work/licences" 2> "$work/log" || fail "$(cat "$work/log")"
+	# Without GOROOT, a go-licenses that is built with -trimpath takes every package for one of Go.
+	GOROOT=$(go env GOROOT) go-licenses save "./cmd/$command" --force --save_path="$work/licences" 2> "$work/log" || fail "$(cat "$work/log")"
 	mkdir "$work/licences/std"
 	cp "$(go env GOROOT)/LICENSE" "$work/licences/std/"
 	(cd "$work/licences" && find . -type f | sort | xargs tail -n +1) > "$dir/LICENSES.txt"
