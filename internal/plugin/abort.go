@@ -53,7 +53,10 @@ func (p *plugin) abort(ctx context.Context, c client.WithWatch, v view) error {
 		}
 		printLine(p.Out, "%s: %s", op.Spec.MachineRef, text)
 	}
-	if owner := metav1.GetControllerOf(v.op); owner != nil {
+	if owner := metav1.GetControllerOf(v.op); owner != nil && v.op.Labels[v1alpha3.ParentLabel] != "" && !v.isRollout() {
+		if !beforeItsTurn(&v.hosts[0]) && v.hosts[0].Status.Phase != v1alpha3.OperationComplete {
+			printLine(p.Out, "Its turn had come, so its rollout counts it as failed, and may stop.")
+		}
 		fmt.Fprintln(p.Out, "Follow its rollout:  kubectl hostformat status", owner.Name)
 	}
 	fmt.Fprintln(p.Out, "When you are ready:  kubectl hostformat replace", subjectOf(v.op))

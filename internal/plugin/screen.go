@@ -65,7 +65,8 @@ func (s *screen) show(v view) {
 	for _, op := range v.hosts {
 		waits, stage, machine := obstacle(&op), targetOf(&op).Stage, op.Spec.MachineRef
 		text := progress(&op, waits)
-		if text == "" || v.isRollout() && beforeItsTurn(&op) && !finished(&op) {
+		// A rollout counts the hosts that wait for their turn, and those that were up to date in the plan.
+		if text == "" || v.isRollout() && beforeItsTurn(&op) && op.Status.Phase != v1alpha3.OperationFailed {
 			continue
 		}
 		if finished(&op) || !s.live || waits.Reason != "" && time.Since(waits.LastTransitionTime.Time) > moment {

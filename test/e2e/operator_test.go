@@ -69,7 +69,8 @@ func badImageInARack(t *testing.T, c client) {
 	require.True(t, nodeOf(t, c, bad).Spec.Unschedulable)
 	require.NoError(t, patchSpec(t, c, bad, `{"host":{"image":"img-2"}}`))
 	answers(t, c.cluster, 0, "replace --dry-run -o json -l rack="+rack, `^{.*"hosts".*`+good+`.*"installed".*never-returns.*img-2.*`+last)
-	answers(t, c.cluster, 0, "replace --yes -l rack="+rack, `never-returns \(not back\) -> img-2`, "up to date[^\n]*"+good)
+	out := answers(t, c.cluster, 0, "replace --yes -l rack="+rack, `never-returns \(not back\) -> img-2`, "up to date[^\n]*"+good)
+	require.Equal(t, 1, strings.Count(out, "up to date"), out)
 	require.False(t, nodeOf(t, c, bad).Spec.Unschedulable)
 	answers(t, c.cluster, 0, "history "+bad, `Z +img-2 +CloudInit +yes .*Z +never-returns +CloudInit +no +`+name)
 }
