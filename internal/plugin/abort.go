@@ -36,6 +36,7 @@ func (p *plugin) abort(ctx context.Context, c client.WithWatch, v view) error {
 	if err := remove(ctx, c, v.op); err != nil {
 		return err
 	}
+	fmt.Fprintln(p.Out, v.op.Name, "aborted")
 	for _, op := range v.hosts { // the garbage collector can take minutes
 		if v.isRollout() && !finished(&op) {
 			if err := remove(ctx, c, &op); err != nil {
@@ -43,12 +44,13 @@ func (p *plugin) abort(ctx context.Context, c client.WithWatch, v view) error {
 			}
 		}
 	}
-	fmt.Fprintln(p.Out, v.op.Name, "aborted")
-	open := v.await(ctx, c, v.ofHosts(), v.hosts, func(op *v1alpha3.MachineOperation) bool { return finished(op) || installing(op) })
+	open := v.await(ctx, c, v.ofHosts(), v.hosts, func(op *v1alpha3.MachineOperation) bool {
+		return installing(op) || finished(op) && len(op.Finalizers) == 0 // the cordon is removed before the finalizer
+	})
 	var result error
 	for _, op := range v.hosts {
 		text := outcome(&op)
-		if _, unanswered := open[op.UID]; unanswered {
+		if _, unanswered := open[op.UID]; unanswered && !finished(&op) {
 			text, result = "the controller has not ended its operation yet; check that it runs", unknown
 		}
 		printLine(p.Out, "%s: %s", op.Spec.MachineRef, text)
@@ -90,7 +92,7 @@ func outcome(op *v1alpha3.MachineOperation) string {
 	case target.Attempts > 0:
 		return "may be wiped, since the provider was called" + cordon
 	case op.Status.StartedAt != nil && cordon != "":
-		return "not wiped; the operation removes its cordon"
+		return "not wiped; the cordon of the operation is removed"
 	}
 	return "not touched"
 }
