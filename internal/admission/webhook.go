@@ -49,9 +49,6 @@ type Rules struct {
 	RequireFormat bool
 }
 
-// Judge applies the default rules.
-func Judge(kind string, was, now []byte) (Verdict, error) { return Rules{}.Judge(kind, was, now) }
-
 // Judge applies the rules of a kind to an object in JSON. was is the stored object; it is
 // empty on a create. The error says why an object cannot be read.
 func (r Rules) Judge(kind string, was, now []byte) (Verdict, error) {
