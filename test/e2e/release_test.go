@@ -65,7 +65,7 @@ func (r published) use(t *testing.T, commands string, path ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", commands)
 	cmd.Dir = t.TempDir()
-	cmd.Env = []string{"HOME=" + cmd.Dir, "RELEASE=" + r.dir, "PATH=" + strings.Join(append(path, "/usr/bin", "/bin"), ":")}
+	cmd.Env = []string{"HOME=" + cmd.Dir, "RELEASE=" + r.dir, "KREW_NO_UPGRADE_CHECK=1", "PATH=" + strings.Join(append(path, "/usr/bin", "/bin"), ":")}
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s\n%s", commands, out)
 	return string(out)
