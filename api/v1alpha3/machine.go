@@ -146,7 +146,7 @@ type HostReplacement struct {
 
 	// Back reports whether the host came back.
 	// +optional
-	Back bool `json:"back,omitempty"`
+	Back bool `json:"back"`
 }
 
 // MachineList is a list of Machines.

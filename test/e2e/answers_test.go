@@ -115,7 +115,7 @@ func TestAfterTheCall(t *testing.T) {
 		history, _, _ := unstructured.NestedSlice(get(s, s.c, "machines", host).Object, "status", "history", "replacements")
 		require.Len(s, history, 2)
 		require.Subset(s, history[0], map[string]any{"operation": repair, "image": "img-m", "back": true})
-		require.NotContains(s, history[1], "back")
+		require.Subset(s, history[1], map[string]any{"operation": op, "back": false})
 	})
 }
 
