@@ -124,17 +124,18 @@ func TestControllerIsKilled(t *testing.T) {
 		c.awaitEvent("start " + first + "\n")
 		kill()
 		// As if it had not told the cluster yet: the template has to repeat the join.
-		stayReady := func(t require.TestingT) {
+		setReady := func(t require.TestingT, status corev1.ConditionStatus) {
 			_, err := c.CoreV1().Nodes().PatchStatus(c.t.Context(), first, fmt.Appendf(nil,
-				`{"status": {"conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": %q}]}}`, time.Now().Format(time.RFC3339)))
+				`{"status": {"conditions": [{"type": "Ready", "status": %q, "lastHeartbeatTime": %q}]}}`, status, time.Now().Format(time.RFC3339)))
 			require.NoError(t, err)
 		}
-		stayReady(t)
+		setReady(t, corev1.ConditionTrue)
 		c.release(first)
 		c.eventually("kubeadm refuses", func(t *assert.CollectT) {
-			stayReady(t)
+			setReady(t, corev1.ConditionTrue)
 			assert.NoError(t, exec.Command("docker", "exec", first, "grep", "already exists in the cluster", "/var/log/cloud-init-output.log").Run())
 		})
+		setReady(t, corev1.ConditionUnknown) // as Kubernetes would after a minute
 		kill = c.startController(template)
 
 		c.eventually("the second drain begins", func(t *assert.CollectT) { assert.True(t, c.node(t, c.workers[1]).Spec.Unschedulable) })
