@@ -2,7 +2,6 @@ package admission
 
 import (
 	"fmt"
-	"regexp"
 
 	"gomodules.xyz/jsonpatch/v2"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -76,12 +75,10 @@ func imageValue(image string, path *field.Path) field.ErrorList {
 	return field.ErrorList{err.WithOrigin("imageValue")}
 }
 
-var outerQuote = regexp.MustCompile(`^[\p{Pi}\p{Pf}]|[\p{Pi}\p{Pf}]$`)
-
 // quotedImage warns of the quotes that word processors and chats put in place of plain ones.
 // It cannot deny them: an image is opaque.
 func quotedImage(image string, path *field.Path) field.ErrorList {
-	if !outerQuote.MatchString(image) {
+	if !resolve.InTypographicQuotes(image) {
 		return nil
 	}
 	return field.ErrorList{field.Invalid(path, image, fmt.Sprintf(
