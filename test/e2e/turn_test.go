@@ -15,9 +15,9 @@ import (
 )
 
 // blockedAt starts a rollout, and returns when it drains a host, until the function is called.
-func (s scene) blockedAt(rack, host, fields string) (rollout string, unblock func()) {
+func (s scene) blockedAt(rack, host string) (rollout string, unblock func()) {
 	unblock = s.slowPod(host, host, nil)
-	rollout = newRollout(s.T, s.c, rack, fields)
+	rollout = newRollout(s.T, s.c, rack, "")
 	s.waits(rollout+"-"+host, "PodsTerminating", "")
 	return rollout, unblock
 }
@@ -27,7 +27,7 @@ func TestTurns(t *testing.T) {
 	s.start(nil)
 	s.play("resumed before its turn", func(s scene) {
 		rack, hosts := s.rack(2)
-		rollout, unblock := s.blockedAt(rack, hosts[0], "")
+		rollout, unblock := s.blockedAt(rack, hosts[0])
 		s.suspend(rollout+"-"+hosts[1], false)
 		s.waits(rollout+"-"+hosts[1], "NotItsTurn", "")
 		require.Zero(s, s.wipes(hosts[1]))
@@ -36,7 +36,7 @@ func TestTurns(t *testing.T) {
 	})
 	s.play("suspended in its turn", func(s scene) {
 		rack, hosts := s.rack(2)
-		rollout, _ := s.blockedAt(rack, hosts[0], "")
+		rollout, _ := s.blockedAt(rack, hosts[0])
 		s.suspend(rollout+"-"+hosts[0], true)
 		s.waits(rollout, "Suspended", rollout+"-"+hosts[0])
 		s.delete("machineoperations", rollout+"-"+hosts[0])
@@ -44,7 +44,7 @@ func TestTurns(t *testing.T) {
 	})
 	s.play("one left out, and a complete one deleted", func(s scene) {
 		rack, hosts := s.rack(4)
-		rollout, unblock := s.blockedAt(rack, hosts[1], "")
+		rollout, unblock := s.blockedAt(rack, hosts[1])
 		s.delete("machineoperations", rollout+"-"+hosts[0])
 		s.delete("machineoperations", rollout+"-"+hosts[2])
 		unblock()
@@ -61,7 +61,7 @@ func TestTurns(t *testing.T) {
 	})
 	s.play("approved twice, at the same time", func(s scene) {
 		rack, hosts := s.rack(3)
-		first, unblock := s.blockedAt(rack, hosts[0], "")
+		first, unblock := s.blockedAt(rack, hosts[0])
 		second := newRollout(s.T, s.c, rack, "")
 		s.waits(second, "OtherOperation", first)
 		unblock()
@@ -73,7 +73,7 @@ func TestTurns(t *testing.T) {
 	})
 	s.play("a replaced host dies", func(s scene) {
 		rack, hosts := s.rack(3)
-		rollout, unblock := s.blockedAt(rack, hosts[1], "")
+		rollout, unblock := s.blockedAt(rack, hosts[1])
 		s.report(hosts[0], "Unknown", "second")
 		s.waits(rollout, "NodeNotReady", hosts[0])
 		unblock()
@@ -84,7 +84,7 @@ func TestTurns(t *testing.T) {
 	})
 	s.play("a replaced host stays dead", func(s scene) {
 		rack, hosts := s.rack(2)
-		rollout, _ := s.blockedAt(rack, hosts[1], "")
+		rollout, _ := s.blockedAt(rack, hosts[1])
 		edit(s.T, s.c, rollout, `{"spec":{"parameters":{"nodeTimeout":"1s"}}}`)
 		s.report(hosts[0], "False", "second")
 		s.counts(rollout, 0, 1, 1)
