@@ -7,9 +7,14 @@ metadata:
 spec:
   failurePolicy: Ignore
   matchConstraints:
+    # These three are the defaults. Without them, kubectl apply would report a change each time.
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [unbounded-cloud.io]
         apiVersions: [v1alpha3]
+        scope: Cluster
         operations: [DELETE]
         resources: [machineoperations]
   matchConditions:
