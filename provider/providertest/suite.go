@@ -46,7 +46,7 @@ func (s *suite) request(fence int64) provider.Replacement {
 
 // withTarget fills in what providers for the first release read.
 func withTarget(r provider.Replacement) provider.Replacement {
-	r.Target = provider.Target{Key: r.Key, Machine: r.Machine, ProviderID: r.ProviderID} //nolint:staticcheck // as the controller does
+	r.Target = provider.Target{Key: r.Key, Machine: r.Machine, ProviderID: r.ProviderID}
 	return r
 }
 

@@ -68,7 +68,7 @@ func TestScaledToNothing(t *testing.T) {
 	controllers := len(i.pods(t, controllerDeployment)) > 0
 	if controllers {
 		i.scaled(t, certs.Namespace, controllerDeployment, 0)
-		i.gone(t, controllerDeployment, 0)
+		i.gone(t, controllerDeployment)
 	}
 	machine, operation := uniqueName(), uniqueName()
 	store(t, i.client, "machines", object(t, "machines", machine, "spec: {host: {image: img-a, provisioningFormat: CloudInit, external: {provider: Simulated, providerID: id-7}}}"))
@@ -79,7 +79,7 @@ func TestScaledToNothing(t *testing.T) {
 	require.EventuallyWithT(t, func(collect *assert.CollectT) {
 		assert.ErrorContains(collect, i.write(t.Context()), failed)
 	}, podPatience, interval)
-	i.gone(t, webhookDeployment, 0)
+	i.gone(t, webhookDeployment)
 
 	_, err := i.client.of("machines").Patch(t.Context(), machine, types.MergePatchType, []byte(`{"status":{"observedProvisioningFormat":"CloudInit"}}`), metav1.PatchOptions{}, "status")
 	require.NoError(t, err, "reports land")

@@ -153,16 +153,16 @@ func (i installation) rolledOut(t *testing.T, name string) {
 	}, podPatience, interval)
 }
 
-// gone waits until no pod is left but those that a Deployment wants.
-func (i installation) gone(t *testing.T, deployment string, wanted int) {
+// gone waits until no pod of a Deployment is left.
+func (i installation) gone(t *testing.T, deployment string) {
 	t.Helper()
-	i.goneFrom(t, certs.Namespace, "app.kubernetes.io/name="+deployment, wanted)
+	i.goneFrom(t, certs.Namespace, "app.kubernetes.io/name="+deployment)
 }
 
-func (i installation) goneFrom(t *testing.T, namespace, selector string, wanted int) {
+func (i installation) goneFrom(t *testing.T, namespace, selector string) {
 	t.Helper()
 	require.EventuallyWithT(t, func(collect *assert.CollectT) {
-		assert.Len(collect, i.podsIn(collect, namespace, selector), wanted)
+		assert.Empty(collect, i.podsIn(collect, namespace, selector))
 	}, podPatience, interval)
 }
 

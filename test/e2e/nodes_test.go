@@ -2,7 +2,9 @@ package e2e
 
 import (
 	"context"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -72,7 +74,18 @@ func TestOwnNodesAreReplaced(t *testing.T) {
 		t.Cleanup(func() { i.uncordon(t, node) })
 	}
 	finish := i.load(t)
-	op := finishedWithin(t, i.client, newRollout(t, i.client, rack, ""), 2*podPatience)
+	rollout := newRollout(t, i.client, rack, "")
+	require.EventuallyWithT(t, func(collect *assert.CollectT) {
+		// The kubelet can undo the simulated boot before the controller has seen it.
+		for _, node := range workers {
+			if strings.Contains(message(get(collect, i.client, "machineoperations", rollout+"-"+node)), "has not booted again") {
+				_, err := i.CoreV1().Nodes().PatchStatus(t.Context(), node, []byte(`{"status":{"nodeInfo":{"bootID":"simulated"}}}`))
+				assert.NoError(collect, err)
+			}
+		}
+		assert.Contains(collect, []string{"Complete", "Failed"}, phase(get(collect, i.client, "machineoperations", rollout)))
+	}, 3*podPatience, time.Second)
+	op := get(t, i.client, "machineoperations", rollout)
 	finish()
 	require.Equal(t, "Complete", phase(op), message(op))
 	require.EqualValues(t, len(workers), summary(op, "complete"))
@@ -95,7 +108,7 @@ func TestNodesOfBrokenPodsAreDrained(t *testing.T) {
 		i.rolledOut(t, webhookDeployment)
 	}()
 	i.scale(t, certManager, "cert-manager", 0)
-	i.goneFrom(t, certManager, "app=cert-manager", 0)
+	i.goneFrom(t, certManager, "app=cert-manager")
 	require.NoError(t, i.CoreV1().Secrets(certs.Namespace).Delete(t.Context(), certs.Secret, metav1.DeleteOptions{}))
 	require.NoError(t, i.CoreV1().Pods(certs.Namespace).DeleteCollection(t.Context(), metav1.DeleteOptions{}, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=" + webhookDeployment}))
 	require.EventuallyWithT(t, func(collect *assert.CollectT) {

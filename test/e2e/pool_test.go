@@ -142,7 +142,7 @@ func clusters(t *testing.T) map[string]*local.Cluster {
 	// A controller would carry out the operations of these tests, and write to them.
 	if i := newInstallation(t); len(i.pods(t, controllerDeployment)) > 0 {
 		i.scaled(t, certs.Namespace, controllerDeployment, 0)
-		i.gone(t, controllerDeployment, 0)
+		i.gone(t, controllerDeployment)
 	}
 	return all
 }

@@ -44,7 +44,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	for n := range 2 {
 		if n == 1 {
 			i.scale(t, certManager, "cert-manager-cainjector", 0)
-			i.goneFrom(t, certManager, "app=cainjector", 0)
+			i.goneFrom(t, certManager, "app=cainjector")
 		}
 		serial := i.renew(t)
 		for pod := range replicas {
