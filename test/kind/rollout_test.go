@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"unbounded-cloud.io/hostformat/api/v1alpha3"
@@ -120,7 +121,7 @@ func TestControllerIsKilled(t *testing.T) {
 	c := newCluster(t)
 	first, template := c.workers[0], c.holding(c.workers[0])
 	kill := c.startController(template)
-	c.rollOut(func(string) {
+	c.rollOut(func(rollout string) {
 		c.awaitEvent("start " + first + "\n")
 		kill()
 		// As if it had not told the cluster yet: the template has to repeat the join.
@@ -138,7 +139,11 @@ func TestControllerIsKilled(t *testing.T) {
 		setReady(t, corev1.ConditionUnknown) // as Kubernetes would after a minute
 		kill = c.startController(template)
 
-		c.eventually("the second drain begins", func(t *assert.CollectT) { assert.True(t, c.node(t, c.workers[1]).Spec.Unschedulable) })
+		// Not during an eviction: Kubernetes would then block the budget for two minutes.
+		c.eventually("the pods of the second host are evicted", func(t *assert.CollectT) {
+			waiting := meta.FindStatusCondition(c.status(t, rollout+"-"+c.workers[1]).Conditions, "Waiting")
+			assert.True(t, waiting != nil && waiting.Reason == "PodsTerminating" || c.installations()[1] > 0)
+		})
 		kill()
 		kill = c.startController(template)
 
