@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -49,7 +50,7 @@ func (r *Reconciler) drain(ctx context.Context, op *operation.Record, seen *sigh
 		refused = cmp.Or(refused, r.evict(ctx, pod)) // one refusal does not keep the others
 	}
 	if left := append(await, evict...); len(left) > 0 {
-		return cmp.Or(refused, resolve.Waits.Because(resolve.PodsTerminating, "%d pods have to end, %s first", len(left), client.ObjectKeyFromObject(left[0])))
+		return cmp.Or(refused, resolve.Waits.Because(resolve.PodsTerminating, "pod %s has to end (%d left)", client.ObjectKeyFromObject(left[0]), len(left)))
 	}
 	if len(node.Status.VolumesAttached) == 0 || nodes.Abandoned(node, seen.Now) {
 		return nil
@@ -59,19 +60,35 @@ func (r *Reconciler) drain(ctx context.Context, op *operation.Record, seen *sigh
 
 func (r *Reconciler) cordon(ctx context.Context, op *operation.Record, node *corev1.Node) error {
 	self, version := resolve.HolderOf(op.MachineOperation), node.ResourceVersion
-	if err := operation.Patch(ctx, r.Writer, node, func() { nodes.Cordon(node, self) }); err != nil || node.ResourceVersion == version || op.Target().Begun() {
+	if err := operation.Patch(ctx, r.Writer, node, func() { nodes.Cordon(node, self) }); err != nil || node.ResourceVersion == version {
 		return err
 	}
-	// Another process may have released the operation before this write, and would not undo it.
+	// Another process may have released the operation or brought the host back before this write,
+	// and would not undo it.
 	current, err := get[v1alpha3.MachineOperation](ctx, r.Live, "", op.Name)
-	if err != nil || current != nil && current.UID == op.UID && current.Status.Phase == v1alpha3.OperationInProgress {
+	if err != nil {
 		return err
+	}
+	if current != nil && current.UID == op.UID && !current.Status.Phase.Finished() {
+		switch resolve.StageOf(resolve.TargetOf(current)) {
+		case resolve.Draining, resolve.Calling:
+			return nil
+		case resolve.Installing:
+			return errOvertaken
+		}
 	}
 	return cmp.Or[error](operation.Patch(ctx, r.Writer, node, func() { nodes.Uncordon(node, self) }), errOvertaken)
 }
 
 // evict evicts a pod, and says who refuses that.
 func (r *Reconciler) evict(ctx context.Context, pod *corev1.Pod) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	// The controller may have evicted itself. An eviction that is canceled halfway leaves the pod, and
+	// blocks its budget for two minutes.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+	defer cancel()
 	// With the UID, the next pod of a StatefulSet, which has the same name, is safe. Without
 	// MaxRetries, the client would wait here for a budget that denies the eviction.
 	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}, DeleteOptions: metav1.NewPreconditionDeleteOptions(string(pod.UID))}
@@ -108,7 +125,7 @@ func (r *Reconciler) awaitVolumes(ctx context.Context, node *corev1.Node, stay [
 		}
 	}
 	if len(attached) > 0 {
-		return resolve.Waits.Because(resolve.VolumesAttached, "%d volumes have to be detached, %s first", len(attached), attached[0].Name)
+		return resolve.Waits.Because(resolve.VolumesAttached, "volume %s has to be detached (%d left)", attached[0].Name, len(attached))
 	}
 	return nil
 }

@@ -3,6 +3,10 @@ package e2e
 import (
 	"errors"
 	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,4 +87,38 @@ func TestDrainRules(t *testing.T) {
 			require.True(s, nodeOf(s, s.c, host).Spec.Unschedulable)
 		})
 	}
+}
+
+// A process that is paused between two attempts does not drain a host that another one has brought back.
+func TestOvertakenDrain(t *testing.T) {
+	s := newScene(t)
+	stop := s.start(nil)
+	op, host := s.scripted(script{replace: func() error { return errors.New("timeout") }})
+	s.waits(op, "ProviderFailing", "")
+	stop()
+
+	var reads, patches atomic.Int32
+	p, resumed := newProxy(t, s.c.cluster), make(chan struct{})
+	resume := sync.OnceFunc(func() { close(resumed) })
+	defer resume()
+	p.judge = func(r *http.Request) fault {
+		if ofNode := strings.HasSuffix(r.URL.Path, "/nodes/"+host); ofNode && r.Method == http.MethodGet {
+			reads.Add(1)
+			<-resumed
+		} else if ofNode {
+			patches.Add(1)
+		}
+		return pass
+	}
+	p.read = p.judge
+	startControllers(t, s.c.cluster, p.kubeconfig, "hostreplace")
+	s.until(func(t *assert.CollectT) { require.Positive(t, reads.Load()) })
+	s.provider.scripts.Delete(host)
+	s.start(nil)
+	s.ends(op, "Done", "")
+	newPod(t, s.c, host, host, 0, nil)
+	resume()
+	s.until(func(t *assert.CollectT) { require.EqualValues(t, 2, patches.Load(), "it cordons, and undoes that") })
+	s.uncordoned(host)
+	require.True(t, s.podExists(host))
 }
