@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -137,6 +138,9 @@ func (r *reader) kustomize(folder string) error {
 	return r.stream(folder, bytes.NewReader(text), true)
 }
 
+// helmAction marks a file that can turn into any object, although it names no kind.
+var helmAction = regexp.MustCompile(`\{\{[^}]*(\.Values|\.Release|\.Chart|\binclude)\b`)
+
 // stream reads one file. If the user has not named it, it may be anything.
 func (r *reader) stream(source string, in io.Reader, named bool) error {
 	text, err := textfile.Read(in, maxFileMiB)
@@ -148,6 +152,9 @@ func (r *reader) stream(source string, in io.Reader, named bool) error {
 	}
 	objects, err := parse(source, text)
 	r.objects = append(r.objects, objects...)
+	if err != nil && helmAction.Match(text) {
+		return fmt.Errorf("%w; it looks like a Helm template: check the output of helm template instead", err)
+	}
 	if named || looksLikeManifest(text) {
 		return err
 	}

@@ -84,6 +84,7 @@ func TestCheckSources(t *testing.T) {
 		"repo/Chart.yaml": "apiVersion: v2\nname: secret", "repo/user-data.yaml": "a: {{ secret }}", "repo/empty.yaml": "",
 		"repo/kustomization.yaml": "resources: [rack/M.YAML]", "repo/rack/M.YAML": denied,
 		"broken/a.yaml": machine + "spec: {{ secret }}", "broken/b.yaml": denied,
+		"chart/a.yaml": "a: {{ .Values.secret }}", "chart/c.yaml": denied,
 	}))
 	for name, test := range map[string]struct {
 		flags, stdin string
@@ -92,6 +93,7 @@ func TestCheckSources(t *testing.T) {
 	}{
 		"a repository":      {"-R -f repo", "", 1, "1 object, 1 finding"},
 		"without -R":        {"-f repo", "", 2, "with -R"},
+		"a Helm template":   {"-f chart", "", 2, "helm template"},
 		"a broken manifest": {"-f broken", "", 2, "error: broken/a.yaml: "},
 		"a missing file":    {"-f nowhere -f broken/b.yaml", "", 2, "error: nowhere: no such file"},
 		"a pattern":         {"-f */b.yaml", "", 1, "1 finding"},
