@@ -5,8 +5,13 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*## .*/\1/p' Makefile)
 
-# The local control plane is built with it, too: packages of Kubernetes are compiled once for both.
 export CGO_ENABLED := 0
+# What is neither shipped nor measured compiles a third faster: without inlining and debug
+# information, and with fewer garbage collections.
+QUICK := demo dev demo-kind test generate lint verify e2e e2e-kind
+$(QUICK): export GOFLAGS := $(shell go env GOFLAGS) '-gcflags=all=-l -dwarf=false' -gcflags=std=-dwarf=false
+$(QUICK): export GOGC ?= 400
+lint: export GOMEMLIMIT ?= 4GiB
 TOOL := go tool -modfile=go.tools.mod
 # Finds, downloads or builds the programs of the control plane. KUBERNETES is a minor version, such as 1.30.
 ASSETS = KUBEBUILDER_ASSETS="$$(go -C test run ./controlplane $(if $(KUBERNETES),-kubernetes=$(KUBERNETES)))"; export KUBEBUILDER_ASSETS

@@ -15,6 +15,17 @@ tool (
 	sigs.k8s.io/kustomize/kustomize/v5
 )
 
+// With these versions of go.mod, Helm shares the compiled packages of Kubernetes with hostformat.
+// If they differ, the first make test only takes longer.
+replace (
+	github.com/go-logr/logr => github.com/go-logr/logr v1.4.3
+	golang.org/x/net => golang.org/x/net v0.58.0
+	golang.org/x/oauth2 => golang.org/x/oauth2 v0.36.0
+	golang.org/x/sync => golang.org/x/sync v0.22.0
+	golang.org/x/text => golang.org/x/text v0.41.0
+	google.golang.org/protobuf => google.golang.org/protobuf v1.36.12-0.20260120151049-f2248ac996af
+)
+
 require (
 	4d63.com/gocheckcompilerdirectives v1.4.0 // indirect
 	4d63.com/gochecknoglobals v0.2.2 // indirect

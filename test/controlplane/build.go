@@ -132,15 +132,15 @@ func newModule(ctx context.Context, mod, sum string, packages ...string) (*modul
 	return m, err
 }
 
-// command returns a go command that compiles as make test does, so that both share packages.
 func (m *module) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir, cmd.Env = m.dir, append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
 	return cmd
 }
 
+// compile optimizes whatever GOFLAGS says, because make bench uses these programs, too.
 func (m *module) compile(ctx context.Context, output, ldflags string, p *progress) error {
-	cmd := m.command(ctx, append([]string{"build", "-v", "-ldflags", ldflags, "-o", output}, m.packages...)...)
+	cmd := m.command(ctx, append([]string{"build", "-v", "-gcflags=all=", "-ldflags", ldflags, "-o", output}, m.packages...)...)
 	stderr, err := cmd.StderrPipe() // has a line for each package that is compiled
 	if err != nil {
 		return err
