@@ -7,18 +7,18 @@ SHELL := /bin/bash
 
 export CGO_ENABLED := 0
 # What is neither shipped nor measured compiles a third faster: without inlining and debug
-# information, and with fewer garbage collections.
+# information, and with fewer garbage collections. go vet is left to make lint.
 QUICK := demo dev demo-kind test generate lint verify e2e e2e-kind
-$(QUICK): export GOFLAGS := $(shell go env GOFLAGS) '-gcflags=all=-l -dwarf=false' -gcflags=std=-dwarf=false
+$(QUICK): export GOFLAGS := $(shell go env GOFLAGS) -vet=off '-gcflags=all=-l -dwarf=false' -gcflags=std=-dwarf=false
 $(QUICK): export GOGC ?= 400
 lint: export GOMEMLIMIT ?= 4GiB
-TOOL := go tool -modfile=go.tools.mod
+# Builds a tool into bin/tools. go tool ignores -gcflags, and would compile shared packages again.
+TOOL := build -ldflags="-s -w" -o "$(CURDIR)/bin/tools/"
 # Finds, downloads or builds the programs of the control plane. KUBERNETES is a minor version, such as 1.30.
 ASSETS = KUBEBUILDER_ASSETS="$$(go -C test run ./controlplane $(if $(KUBERNETES),-kubernetes=$(KUBERNETES)))"; export KUBEBUILDER_ASSETS
 # Leaves out the line for each module that is downloaded.
 QUIET = 2> >(grep --line-buffered -v '^go: downloading' >&2)
-# go vet would analyse every dependency once more. It is part of make lint.
-TEST = test -json -vet=off -timeout 40m
+TEST = test -json -timeout 40m
 # Builds a program of the module test.
 program = go -C test build -ldflags="-s -w" -o ../bin/$(1) ./$(1) $(QUIET)
 COMPILING = echo "compiling, which takes a few minutes the first time" >&2
@@ -58,23 +58,28 @@ test: ## Run all tests but the long ones, on a local control plane. Needs no clu
 
 generate: ## Generate deepcopy functions and CRDs.
 	@rm -f manifests/crds/unbounded-cloud.io_*.yaml
-	go tool controller-gen object paths=./api/...
-	go tool controller-gen crd paths=./api/... output:crd:dir=manifests/crds
+	@go $(TOOL) tool $(QUIET)
+	bin/tools/controller-gen object paths=./api/...
+	bin/tools/controller-gen crd paths=./api/... output:crd:dir=manifests/crds
 
 lint: ## Run the linters. Their first build takes a few minutes.
-	go -C test tool actionlint -shellcheck= $(addprefix ../,$(wildcard .github/workflows/*.yml))
-	$(TOOL) golangci-lint run ./...
-	linter="$$($(TOOL) -n golangci-lint)"; (cd test; "$$linter" run ./...); cd example; "$$linter" run --enable-only=govet ./...
+	@go -C test $(TOOL) github.com/rhysd/actionlint/cmd/actionlint $(QUIET)
+	@go $(TOOL) -modfile=go.tools.mod github.com/golangci/golangci-lint/v2/cmd/golangci-lint $(QUIET)
+	bin/tools/actionlint -shellcheck= .github/workflows/*.yml
+	bin/tools/golangci-lint run ./...
+	cd test; ../bin/tools/golangci-lint run ./...
+	cd example; ../bin/tools/golangci-lint run --enable-only=govet ./...
 
 verify: ## Check promises, generated files, modules, lint and vulnerabilities.
+	@go $(TOOL) -modfile=go.tools.mod golang.org/x/exp/cmd/apidiff github.com/google/go-licenses/v2 $(QUIET)
 	@$(call program,promises); bin/promises
 	@sums() { sha256sum api/*/* manifests/crds/*; }; before="$$(sums)"; $(MAKE) generate; \
 		diff <(echo "$$before") <(sums) || { echo "these files were out of date and have been generated again: commit them"; exit 1; }
 	for module in . example test; do go -C $$module mod tidy -diff; done
 	@$(MAKE) lint
-	@out="$$($(TOOL) go-licenses check ./cmd/... --allowed_licenses=Apache-2.0,BSD-2-Clause,BSD-3-Clause,ISC,MIT 2>&1)" || { echo "$$out"; exit 1; }
+	@out="$$(bin/tools/go-licenses check ./cmd/... --allowed_licenses=Apache-2.0,BSD-2-Clause,BSD-3-Clause,ISC,MIT 2>&1)" || { echo "$$out"; exit 1; }
 	@if curl --silent --fail --head --max-time 20 --output /dev/null https://vuln.go.dev/index/db.json; then \
-		$(TOOL) govulncheck ./...; else echo "govulncheck: skipped, since the vulnerability database cannot be reached"; fi
+		go run -modfile=go.tools.mod golang.org/x/vuln/cmd/govulncheck ./...; else echo "govulncheck: skipped, since the vulnerability database cannot be reached"; fi
 
 ##@ Prove it
 

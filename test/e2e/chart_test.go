@@ -22,31 +22,40 @@ import (
 // helm is what a test needs to install the chart as people get it.
 type helm struct{ path, chart string }
 
-// building makes the second test that needs Helm wait for the cache of the first.
+// building makes the second test that needs a tool wait for the first.
 var building sync.Mutex
+
+// tool builds a program of go.tools.mod as the Makefile does, and returns its path.
+func tool(t *testing.T, pkg string) string {
+	t.Helper()
+	building.Lock()
+	defer building.Unlock()
+	program := filepath.Join(root, "bin", "tools", filepath.Base(pkg))
+	mustRun(t, "go", "build", "-modfile=go.tools.mod", "-ldflags=-s -w", "-o", program, pkg)
+	return program
+}
 
 // newHelm builds Helm, and writes the chart of a release.
 func newHelm(t *testing.T) helm {
 	t.Helper()
-	building.Lock()
-	defer building.Unlock()
-	dir := t.TempDir()
-	program := goCommand(t, "tool", "-modfile=go.tools.mod", "-n", "helm")
-	goCommand(t, "tool", "-modfile=go.tools.mod", "helm", "package", "chart", "--version="+chartVersion[1:], "--app-version="+chartVersion, "--destination="+dir)
+	dir, program := t.TempDir(), tool(t, helmPackage)
+	mustRun(t, program, "package", "chart", "--version="+chartVersion[1:], "--app-version="+chartVersion, "--destination="+dir)
 	return helm{"PATH=" + strings.Join([]string{filepath.Dir(program), os.Getenv("KUBEBUILDER_ASSETS"), os.Getenv("PATH")}, string(os.PathListSeparator)),
 		filepath.Join(dir, "hostformat-"+chartVersion[1:]+".tgz")}
 }
 
-const chartVersion = "v1.2.3"
+const (
+	chartVersion = "v1.2.3"
+	helmPackage  = "helm.sh/helm/v4/cmd/helm"
+)
 
-// goCommand runs a go command in the module of hostformat, and returns its output.
-func goCommand(t *testing.T, args ...string) string {
+// mustRun runs a program in the top folder.
+func mustRun(t *testing.T, program string, args ...string) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir, cmd.Stderr = root, os.Stderr
-	out, err := cmd.Output()
-	require.NoError(t, err)
-	return strings.TrimSpace(string(out))
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Dir = root
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, string(out))
 }
 
 // The chart installs the same objects as the overlay next to each file of values.

@@ -226,7 +226,7 @@ func (r published) testImage(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, stored, blobs, "nothing else is in it")
 
-	regctl := goCommand(t, "tool", "-modfile=go.tools.mod", "-n", "regctl")
+	regctl := tool(t, "github.com/regclient/regclient/cmd/regctl")
 	imported := r.use(t, "regctl image import ocidir://image:test $RELEASE/hostformat-image_"+r.version+".tar && regctl image digest ocidir://image:test", filepath.Dir(regctl))
 	require.Equal(t, digest, strings.TrimSpace(imported))
 	for file, images := range map[string]int{"webhook-only.yaml": 1, "standalone.yaml": 2} {
@@ -318,7 +318,7 @@ func (r published) testInstallFiles(t *testing.T) {
 
 // The chart installs the image of the release.
 func (r published) testChart(t *testing.T) {
-	helm := goCommand(t, "tool", "-modfile=go.tools.mod", "-n", "helm")
+	helm := tool(t, helmPackage)
 	out := r.use(t, "helm template $RELEASE/hostformat-"+r.version[1:]+".tgz --kube-version 1.30.0", filepath.Dir(helm))
 	install, err := os.ReadFile(filepath.Join(r.dir, "webhook-only.yaml"))
 	require.NoError(t, err)

@@ -49,7 +49,7 @@ func run(ctx context.Context, update bool) error {
 
 // goChanges returns the incompatible changes of the exported Go API, each after its release.
 func goChanges(ctx context.Context) (changes []string, err error) {
-	apidiff, err := output(ctx, ".", "go", "tool", "-modfile=go.tools.mod", "-n", "apidiff")
+	apidiff, err := filepath.Abs("bin/tools/apidiff") // make verify builds it
 	if err != nil {
 		return nil, err
 	}
