@@ -113,6 +113,7 @@ func TestLook(t *testing.T) {
 		"a dead host has its place":         {given{child, oneDead}, Defers, NotItsTurn, "ready again"},
 		"a dead host has another place":     {given: given{child, oneDead, twoPlaces}},
 		"a dead host has the second place":  {given{child, oneDead, twoPlaces, second}, Defers, NotItsTurn, ""},
+		"no second place before the first":  {given{child, oneDead, twoPlaces, func(f *Facts) { f.Rollout.Status.Summary.Complete = 0 }}, Defers, NotItsTurn, ""},
 		"a dead host, and the default pace": {given{child, oneDead, func(f *Facts) { f.Rollout.Spec.Rollout = &v1alpha3.Rollout{} }}, Defers, NotItsTurn, ""},
 		"maxConcurrent was lowered":         {given: given{child, second}},
 
