@@ -80,7 +80,7 @@ func fromConda(ctx context.Context, cache string, versions minors) error {
 	defer cancel()
 	prefix := filepath.Join(tmp, "environment")
 	selector := fmt.Sprintf(">=1.%d,<1.%d", versions.oldest, versions.newest+1)
-	cmd := exec.CommandContext(ctx, conda, "create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge",
+	cmd := exec.CommandContext(ctx, conda, "create", "--yes", "--prefix", prefix, "--override-channels", "--channel", "conda-forge",
 		"kubernetes-server"+selector, "kubernetes-client"+selector, "etcd")
 	cmd.Env = os.Environ()
 	for _, program := range []string{"CONDA", "MAMBA"} {

@@ -22,8 +22,8 @@ case "$*" in
 "list -mod=mod "*) echo "the compilation begins" >&2; exit 1 ;;
 "tool setup-envtest "*" <1.38.0") programs "$7/k8s/1.37.0-` + platform + `" ;;
 "tool setup-envtest "*" 1.31.x") programs "$7/k8s/1.31.0-` + platform + `" ;;
-"create "*"server>=1.30,<1.38 "* | "create "*"server>=1.34,<1.35 "*) environment "$5" 1.34.3 ;;
-"create "*"server>=1.31,<1.32 "*) environment "$5" 1.31.4 ;;
+"create "*"server>=1.30,<1.38 "* | "create "*"server>=1.34,<1.35 "*) environment "$4" 1.34.3 ;;
+"create "*"server>=1.31,<1.32 "*) environment "$4" 1.31.4 ;;
 *) echo "no such version" >&2; exit 1 ;;
 esac
 `
