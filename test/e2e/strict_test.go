@@ -42,6 +42,9 @@ func TestStrictClusters(t *testing.T) {
 		"test/e2e/testdata/chart/another-namespace": 2, "test/e2e/testdata/chart/host-network": 1,
 	} {
 		t.Run(overlay, func(t *testing.T) {
+			if filepath.Base(overlay) == "another-namespace" {
+				needsKubectl(t, "1.31")
+			}
 			for _, namespace := range contained[corev1.Namespace](t, c.cluster, overlay, "Namespace") {
 				text := encode(t, namespace)
 				out, err := c.cluster.Kubectl(t.Context(), text, "apply", "--server-side", "--force-conflicts", "-f", "-") // which Pod Security obeys
