@@ -40,8 +40,12 @@ type testbed struct {
 	args    []string // of the webhook
 }
 
-// newTestbed starts a cluster whose API server has more flags.
-func newTestbed(t *testing.T, apiServer map[string]string) *testbed {
+// foreignCRDs have no rules, so that each refusal is the webhook's. The controllers do not work with
+// them.
+var foreignCRDs = filepath.Join("..", "e2e", "testdata", "foreign-crds")
+
+// newTestbed starts a cluster with a folder of CRDs (empty for ours), whose API server has more flags.
+func newTestbed(t *testing.T, crds string, apiServer map[string]string) *testbed {
 	t.Helper()
 	logf.SetLogger(logr.Discard())
 	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
@@ -56,7 +60,7 @@ func newTestbed(t *testing.T, apiServer map[string]string) *testbed {
 	metrics, err := local.FreeAddress()
 	require.NoError(t, err)
 	b := &testbed{metrics: metrics, args: []string{"--metrics-bind-address", metrics}}
-	b.Cluster, err = local.Start(ctx, local.Options{CRDs: filepath.Join("..", "e2e", "testdata", "foreign-crds"), Args: b.args, APIServer: apiServer, Log: log})
+	b.Cluster, err = local.Start(ctx, local.Options{CRDs: crds, Args: b.args, APIServer: apiServer, Log: log})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, b.Stop()) })
 	b.client, err = newClient(b.Config)
@@ -68,7 +72,7 @@ func newTestbed(t *testing.T, apiServer map[string]string) *testbed {
 // answer is wrong, nothing that was acknowledged is lost, nothing is stored that
 // was refused, and all heals once the fault is over.
 func TestFaults(t *testing.T) {
-	b := newTestbed(t, nil)
+	b := newTestbed(t, foreignCRDs, nil)
 	for _, fault := range []struct {
 		name string
 		// begin breaks something, and mend makes it whole again.

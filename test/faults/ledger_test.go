@@ -28,7 +28,7 @@ type thing struct {
 type ledger struct {
 	mu     sync.Mutex
 	images map[string]thing // of Machines, by name
-	pairs  map[string]thing // of operations, by name; absent ones have no targets
+	pairs  map[string]thing // of operations, by name
 	ops    map[string]thing // operations themselves
 }
 
@@ -66,10 +66,10 @@ type pair struct {
 	ProvisioningFormat string `json:"provisioningFormat,omitempty"`
 }
 
-// pairOf is how the ledger calls a pair; that of an operation without targets
-// is empty, and one that was added to or cut is none of ours.
+// pairOf is how the ledger calls a pair, or empty if the operation has none. A controller that
+// fails an operation before its pair is written adds a target without one.
 func (s stored) pairOf() string {
-	if len(s.Status.Targets) == 0 {
+	if targets := s.Status.Targets; len(targets) == 0 || len(targets) == 1 && targets[0].Input == (pair{}) {
 		return ""
 	}
 	return fmt.Sprint(s.Status.Targets)

@@ -203,12 +203,12 @@ func good(got, want string, err error) (verdict, error) {
 	return right, nil
 }
 
-// bad judges the answer to a write that is to be refused in words of ours.
-func bad(err error, words string) (verdict, error) {
+// bad judges the answer to a write that is to be refused with one of our phrases.
+func bad(err error, phrases ...string) (verdict, error) {
 	switch {
 	case err == nil:
-		return wrong, errors.New("stored, but had to be refused: " + words)
-	case apierrors.IsInvalid(err) && strings.Contains(err.Error(), words):
+		return wrong, errors.New("stored, but had to be refused: " + phrases[0])
+	case apierrors.IsInvalid(err) && slices.ContainsFunc(phrases, func(p string) bool { return strings.Contains(err.Error(), p) }):
 		return right, nil
 	}
 	return refusal(err), err
@@ -270,5 +270,5 @@ func (l *load) keep(operation string, turn int) (verdict, error) {
 		{},
 	}
 	_, err := l.writeTargets(operation, ways[turn%len(ways)]...)
-	return bad(err, "frozen")
+	return bad(err, "frozen", "immutable once set", "may not be removed") // our CRDs answer before the webhook
 }

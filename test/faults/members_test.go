@@ -37,7 +37,7 @@ func TestMembers(t *testing.T) {
 		t.Skip("part of make proof")
 	}
 	members := startMembers(t)
-	b := newTestbed(t, map[string]string{"etcd-servers": strings.Join(members.clientURLs(), ",")})
+	b := newTestbed(t, "", map[string]string{"etcd-servers": strings.Join(members.clientURLs(), ",")})
 	second := startSecondAPIServer(t, b)
 	secondClient, err := newClient(second.config)
 	require.NoError(t, err)

@@ -86,7 +86,7 @@ func TestSoak(t *testing.T) {
 	if *soak == 0 {
 		t.Skip("needs -soak=5m")
 	}
-	b := newTestbed(t, nil)
+	b := newTestbed(t, foreignCRDs, nil)
 	p := startProxy(t, b.Cluster)
 	l := startLoad(t, b.client)
 	p.bad.Store(true)
