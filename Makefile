@@ -91,7 +91,7 @@ e2e-kind: ## Run the tests that need running pods and real nodes on a kind clust
 	@$(MAKE) image IMAGE=hostformat:latest
 	@$(ASSETS); test/e2e/kind.sh
 
-bench: ## Compare writes with and without the webhook (10 minutes; ROUNDS=20 takes two).
+bench: ## Compare writes with and without the webhook (a few minutes; ROUNDS=800 is more exact).
 	@$(ASSETS); $(call program,performance); GOGC=100 exec bin/performance -rounds="$(or $(ROUNDS),300)"
 
 proof: ## Run the long tests (an hour). docs/reliability.md has their results.

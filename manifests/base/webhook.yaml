@@ -1,5 +1,5 @@
 # The API server calls the webhook only for the writes that matchConditions select. All others cost
-# nothing, and succeed while the webhook is down. Up to 512 characters have at most 2,048 bytes, the
+# little, and succeed while the webhook is down. Up to 512 characters have at most 2,048 bytes, the
 # limit of an image, and are cheaper to count. Cc and Cf are invisible characters, Pi and Pf quotes.
 #
 # Objects get here before the schema is applied: a field of another type is left to the schema. With a
