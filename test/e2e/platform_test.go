@@ -44,7 +44,14 @@ func TestTrimmedManifestConverges(t *testing.T) {
 	require.NoError(t, err, out)
 	again := get(t, c, "machines", name)
 	require.Equal(t, first.GetGeneration(), again.GetGeneration())
-	require.Equal(t, first.GetResourceVersion(), again.GetResourceVersion())
+	// Kubernetes 1.30 stores the time of an apply, even if admission has undone its only change.
+	if owners, then := again.GetManagedFields(), first.GetManagedFields()[0].Time; !owners[0].Time.Equal(then) {
+		t.Log("the API server has stored the time of the second apply")
+		owners[0].Time = then
+		again.SetManagedFields(owners)
+		again.SetResourceVersion(first.GetResourceVersion())
+	}
+	require.Equal(t, first, again)
 
 	out, err = apply("git-b", dirty)
 	require.Error(t, err, "another owner's untrimmed value is a conflict: that is the platform's rule")
